@@ -62,7 +62,8 @@ served, if a document cannot be read, or if it finds no Ingress of the class.`,
 			return printCheck(cmd.OutOrStdout(), in, settings)
 		},
 	}
-	cmd.Flags().StringArrayVarP(&files, "file", "f", nil, "YAML or JSON `FILE` with Ingresses and the objects that they refer to, or - for standard input; may be repeated (default: the whole cluster)")
+	const usage = "YAML or JSON `FILE` with Ingresses and the objects that they refer to, or - for standard input; may be repeated (default: the whole cluster)"
+	cmd.Flags().StringArrayVarP(&files, "file", "f", nil, usage)
 	options.register(cmd, "nginx")
 	return cmd
 }
@@ -81,10 +82,15 @@ func printCheck(out io.Writer, in *checkInput, settings ingress.Settings) error 
 	plan.Fit()
 	_, problems := routetable.Compile(plan.Table)
 	unusedSettings, unusedPorts := unusedConfigMaps(in.ConfigMaps, &settings.Options)
-	refused, general := plan.LeftOut, slices.Concat(result.ConfigNotes(), unusedSettings)
+	refused := plan.LeftOut
+	general := slices.Concat(result.ConfigNotes(), unusedSettings)
 	for _, p := range problems.Errors() {
 		refused[p.Object] = p.Message
-		general = append(general, ingress.Note{Subject: p.Object, Message: "the mesh would refuse it: " + p.Message, Impact: ingress.Unserved})
+		general = append(general, ingress.Note{
+			Subject: p.Object,
+			Message: "the mesh would refuse it: " + p.Message,
+			Impact:  ingress.Unserved,
+		})
 	}
 	var r report
 	r.line("Differences that every Ingress has, which the count below leaves out")
@@ -96,7 +102,8 @@ func printCheck(out io.Writer, in *checkInput, settings ingress.Settings) error 
 	all := result.Notes(refused)
 	same := 0
 	for _, of := range all {
-		if max(forAll, r.section(of.Ingress.Namespace+"/"+of.Ingress.Name, of.Notes)) < ingress.Different {
+		impact := r.section(of.Ingress.Namespace+"/"+of.Ingress.Name, of.Notes)
+		if max(forAll, impact) < ingress.Different {
 			same++
 		}
 	}
@@ -180,18 +187,33 @@ func unusedConfigMaps(all []corev1.ConfigMap, used *ingress.Options) (settings, 
 	for i := range all {
 		c := &all[i]
 		name := c.Namespace + "/" + c.Name
-		isSettings := strings.Contains(c.Name, "nginx") && (strings.HasSuffix(c.Name, "-controller") || c.Name == "nginx-configuration" || c.Name == "nginx-load-balancer-conf")
+		hasSettingsName := strings.HasSuffix(c.Name, "-controller") ||
+			c.Name == "nginx-configuration" ||
+			c.Name == "nginx-load-balancer-conf"
+		isSettings := strings.Contains(c.Name, "nginx") && hasSettingsName
 		isTCP := strings.HasSuffix(c.Name, "tcp-services") || strings.HasSuffix(c.Name, "nginx-tcp")
 		isUDP := strings.HasSuffix(c.Name, "udp-services") || strings.HasSuffix(c.Name, "nginx-udp")
 		switch {
 		case len(c.Data) == 0:
 		case isSettings && used.Config == "":
 			keys := strings.Join(slices.Sorted(maps.Keys(c.Data)), ", ")
-			settings = append(settings, ingress.Note{Subject: "ConfigMap " + name, Message: "its keys (" + keys + ") have no effect without --ingress-config " + name, Impact: ingress.Different})
+			settings = append(settings, ingress.Note{
+				Subject: "ConfigMap " + name,
+				Message: "its keys (" + keys + ") have no effect without --ingress-config " + name,
+				Impact:  ingress.Different,
+			})
 		case isTCP && used.TCPServices == "":
-			ports = append(ports, ingress.Note{Subject: "ConfigMap " + name, Message: "its ports are not served without --tcp-services-configmap " + name, Impact: ingress.Unserved})
+			ports = append(ports, ingress.Note{
+				Subject: "ConfigMap " + name,
+				Message: "its ports are not served without --tcp-services-configmap " + name,
+				Impact:  ingress.Unserved,
+			})
 		case isUDP:
-			ports = append(ports, ingress.Note{Subject: "ConfigMap " + name, Message: "its ports are not served, because UDP is not supported", Impact: ingress.Different})
+			ports = append(ports, ingress.Note{
+				Subject: "ConfigMap " + name,
+				Message: "its ports are not served, because UDP is not supported",
+				Impact:  ingress.Different,
+			})
 		}
 	}
 	return settings, ports

@@ -82,7 +82,8 @@ func splitDocuments(text []byte) (all [][]byte, err error) {
 	if errors.Is(err, io.EOF) {
 		return all, nil
 	}
-	if len(all) > 0 && !bytes.Contains(text, []byte("\n---")) { // a YAML parser would ignore what follows the first value
+	// A YAML parser would ignore what follows the first value.
+	if len(all) > 0 && !bytes.Contains(text, []byte("\n---")) {
 		return all, err
 	}
 	all = nil
@@ -153,11 +154,17 @@ func (in *checkInput) addObject(version, kind string, document []byte) error {
 	switch {
 	case kind == "" || version == "":
 		return errors.New("expected a Kubernetes object with apiVersion and kind")
-	case strings.EqualFold(kind, "Ingress") && slices.Contains([]string{"extensions", "networking.k8s.io", "v1"}, strings.Split(version, "/")[0]):
+	case strings.EqualFold(kind, "Ingress") && hasIngressGroup(version):
 		return fmt.Errorf("current clusters do not accept %s %s: expected networking.k8s.io/v1 Ingress", version, kind)
 	}
 	in.otherKinds[kind]++
 	return nil
+}
+
+// hasIngressGroup reports whether an apiVersion may be meant for an Ingress of Kubernetes itself.
+func hasIngressGroup(version string) bool {
+	group, _, _ := strings.Cut(version, "/")
+	return slices.Contains([]string{"extensions", "networking.k8s.io", "v1"}, group)
 }
 
 // checkSpec returns an error if the spec of an Ingress has an unknown field, because a misplaced field would hide paths.
@@ -189,10 +196,12 @@ func add[T any, O interface {
 	}
 	name := kind + " " + o.GetNamespace() + "/" + o.GetName()
 	if i, isRepeated := in.places[name]; isRepeated {
-		(*to)[i], in.repeated = *o, append(in.repeated, name)
+		(*to)[i] = *o
+		in.repeated = append(in.repeated, name)
 		return nil
 	}
-	in.places[name], *to = len(*to), append(*to, *o)
+	in.places[name] = len(*to)
+	*to = append(*to, *o)
 	return nil
 }
 

@@ -31,7 +31,10 @@ func (f *ingressFlags) read() (ingress.Options, error) {
 	options := f.options
 	options.Classes = split(f.classes)
 	for _, flag := range [][2]string{
-		{"ingress-config", options.Config}, {"default-ssl-certificate", options.DefaultCertificate}, {"default-backend-service", options.DefaultBackend}, {"tcp-services-configmap", options.TCPServices},
+		{"ingress-config", options.Config},
+		{"default-ssl-certificate", options.DefaultCertificate},
+		{"default-backend-service", options.DefaultBackend},
+		{"tcp-services-configmap", options.TCPServices},
 	} {
 		if namespace, name, _ := strings.Cut(flag[1], "/"); flag[1] != "" && (namespace == "" || name == "") {
 			return options, fmt.Errorf("--%s: expected NAMESPACE/NAME, got %q", flag[0], flag[1])

@@ -124,7 +124,8 @@ func (s *settings) runController(ctx context.Context) error {
 	if err != nil {
 		return cli.Usage(err)
 	}
-	connections := &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute} // many sets are written at once
+	// Many sets are written at once.
+	connections := &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute}
 	client, err := api.New(s.admin, os.Getenv("MESHGW_TOKEN"), &http.Client{Transport: connections})
 	if err != nil {
 		return cli.Usage(fmt.Errorf("--admin: %w", err))

@@ -78,14 +78,16 @@ func (f *serviceFlags) readGroups(shared ingress.Options, settings derive.Settin
 		if err != nil {
 			return nil, fmt.Errorf("--separate-ingress: %w", err)
 		}
-		class, name := g.Balancer.Separate, (&ingress.Settings{Settings: settings, Balancer: g.Balancer}).ServiceName()
+		class := g.Balancer.Separate
+		name := (&ingress.Settings{Settings: settings, Balancer: g.Balancer}).ServiceName()
 		switch {
 		case len(validation.IsDNS1123Subdomain(class))+len(validation.IsDNS1035Label(name)) > 0:
 			return nil, fmt.Errorf("--separate-ingress: class: expected the name of an IngressClass that is short enough for the name of a Service, got %q", class)
 		case services[name] || slices.Contains(shared.Classes, class):
 			return nil, fmt.Errorf("--separate-ingress: class: %s has a load balancer already", class)
 		}
-		services[name], groups = true, append(groups, g)
+		services[name] = true
+		groups = append(groups, g)
 	}
 	return groups, nil
 }
@@ -95,7 +97,13 @@ func readSeparate(text string) (g controller.IngressGroup, err error) {
 	if err := yaml.UnmarshalStrict([]byte(text), &s); err != nil {
 		return g, err
 	}
-	for _, key := range [][2]string{{"config", s.Config}, {"defaultCertificate", s.DefaultCertificate}, {"defaultBackend", s.DefaultBackend}, {"tcpServices", s.TCPServices}} {
+	references := [][2]string{
+		{"config", s.Config},
+		{"defaultCertificate", s.DefaultCertificate},
+		{"defaultBackend", s.DefaultBackend},
+		{"tcpServices", s.TCPServices},
+	}
+	for _, key := range references {
 		if namespace, name, _ := strings.Cut(key[1], "/"); key[1] != "" && (namespace == "" || name == "") {
 			return g, fmt.Errorf("%s: expected NAMESPACE/NAME, got %q", key[0], key[1])
 		}

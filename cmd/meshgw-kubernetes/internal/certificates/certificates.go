@@ -81,6 +81,8 @@ func (c *Checker) Leaf(s *corev1.Secret) (*x509.Certificate, error) {
 }
 
 func leaf(s *corev1.Secret) (*x509.Certificate, error) {
-	pair, err := pemfile.Pair(corev1.TLSCertKey, corev1.TLSPrivateKeyKey, func(key string) ([]byte, error) { return s.Data[key], nil })
+	pair, err := pemfile.Pair(corev1.TLSCertKey, corev1.TLSPrivateKeyKey, func(key string) ([]byte, error) {
+		return s.Data[key], nil
+	})
 	return pair.Leaf, err
 }

@@ -28,13 +28,15 @@ import (
 )
 
 const (
-	checkEvery  = 10 * time.Second       // between two reconciliations if nothing changes
-	retryAfter  = time.Second            // after an error
-	waitNodes   = 200 * time.Millisecond // between two checks whether the nodes have opened a port
-	collect     = 20 * time.Millisecond  // how long to wait for further changes, to handle them in one batch
-	longestRest = 20 * time.Millisecond  // the longest pause after a status write; a slower write is due to latency, not load
-	tellAtLeast = time.Second            // the minimum time spent on a verdict's statuses before a newer verdict replaces it
-	timeout     = 30 * time.Second       // for one step, such as a reconciliation
+	checkEvery = 10 * time.Second       // between two reconciliations if nothing changes
+	retryAfter = time.Second            // the wait before the next attempt after an error
+	waitNodes  = 200 * time.Millisecond // between two checks whether the nodes have opened a port
+	collect    = 20 * time.Millisecond  // how long to wait for further changes, to handle them in one batch
+	// longestRest is the longest pause after a status write. A slower write is due to latency, not load.
+	longestRest = 20 * time.Millisecond
+	// tellAtLeast is the minimum time spent on a verdict's statuses before a newer verdict replaces it.
+	tellAtLeast = time.Second
+	timeout     = 30 * time.Second // the limit for one step, such as a reconciliation
 )
 
 // Controller applies a cluster's objects to a mesh, and writes their statuses back to the cluster.
@@ -131,7 +133,8 @@ type writer struct {
 	services map[client.ObjectKey]*corev1.Service // the Services as they were last written
 	changed  chan struct{}                        // signals that a reconciliation is needed
 	latest   chan verdict                         // the newest verdict whose statuses are waiting to be written
-	written  map[types.UID]string                 // the resource versions whose status was already updated; cleared when all statuses are written
+	// written has the resource versions whose status was already updated. It is cleared when all statuses are written.
+	written map[types.UID]string
 
 	leftOut   int // objects that did not fit in the last plan
 	kinds     kinds
@@ -171,7 +174,12 @@ func (w *writer) write(ctx context.Context, objects client.Reader) (isDone bool,
 		w.monitor.SyncFailed(err)
 		return false, err // a status must not claim what the mesh has not accepted
 	}
-	w.monitor.Synced(monitor.Sync{Took: time.Since(start), Routes: len(v.plan.Table.Routes), Refused: len(v.answer.Refused), Ingresses: countIngresses(&v)})
+	w.monitor.Synced(monitor.Sync{
+		Took:      time.Since(start),
+		Routes:    len(v.plan.Table.Routes),
+		Refused:   len(v.answer.Refused),
+		Ingresses: countIngresses(&v),
+	})
 	isDone = true
 	for _, l := range v.plan.Table.Listeners {
 		isDone = isDone && v.answer.Listening[l.Name]
@@ -196,7 +204,10 @@ func (w *writer) writeMesh(ctx context.Context, objects client.Reader) (cluster 
 	}
 	v.plan.Fit()
 	if n := len(v.plan.LeftOut); n != w.leftOut {
-		slog.Warn("the number of objects that do not fit in the mesh has changed; statuses and events name them", "objects", n)
+		slog.Warn(
+			"the number of objects that do not fit in the mesh has changed; statuses and events name them",
+			"objects", n,
+		)
 		w.leftOut = n
 	}
 	if v.answer.Refused, err = w.mesh.Write(ctx, time.Now(), v.plan); err != nil {

@@ -48,7 +48,9 @@ type ingresses struct {
 func newIngresses(ctx context.Context, cluster client.Reader, options Ingresses, settings derive.Settings) (*ingresses, error) {
 	i := &ingresses{Ingresses: options, told: map[string]time.Time{}}
 	for _, g := range options.Groups {
-		i.translators = append(i.translators, &ingress.Translator{Settings: ingress.Settings{Settings: settings, Options: g.Options, Balancer: g.Balancer}})
+		i.translators = append(i.translators, &ingress.Translator{
+			Settings: ingress.Settings{Settings: settings, Options: g.Options, Balancer: g.Balancer},
+		})
 	}
 	switch err := cluster.List(ctx, new(networkingv1.IngressClassList), client.Limit(1)); {
 	case apierrors.IsForbidden(err), meta.IsNoMatchError(err):
@@ -65,7 +67,12 @@ func newIngresses(ctx context.Context, cluster client.Reader, options Ingresses,
 const eventsLast = time.Hour
 
 // add translates the Ingresses, and adds the result to a plan.
-func (i *ingresses) add(ctx context.Context, objects client.Reader, to *derive.Plan, c *derive.Cluster) ([]*ingress.Result, error) {
+func (i *ingresses) add(
+	ctx context.Context,
+	objects client.Reader,
+	to *derive.Plan,
+	c *derive.Cluster,
+) ([]*ingress.Result, error) {
 	var all networkingv1.IngressList
 	if err := objects.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("list Ingresses: %w", err)
@@ -94,10 +101,15 @@ func (i *ingresses) add(ctx context.Context, objects client.Reader, to *derive.P
 		}
 		for _, n := range result.TCPNotes {
 			if !slices.Contains(i.logged, n) {
-				slog.Warn("a TCP service is served differently than by ingress-nginx", "classes", t.Classes, "reason", n.String())
+				slog.Warn(
+					"a TCP service is served differently than by ingress-nginx",
+					"classes", t.Classes,
+					"reason", n.String(),
+				)
 			}
 		}
-		results, notes = append(results, result), slices.Concat(notes, result.ConfigNotes(), result.TCPNotes)
+		results = append(results, result)
+		notes = slices.Concat(notes, result.ConfigNotes(), result.TCPNotes)
 	}
 	i.logged = notes
 	return results, nil
@@ -123,10 +135,12 @@ func countIngresses(v *verdict) (n monitor.IngressCounts) {
 // news returns the objects to write: new events that report differences from ingress-nginx, and the Ingresses whose address
 // has changed.
 func (i *ingresses) news(result *ingress.Result, refused map[string]string, now time.Time) (all []client.Object) {
-	maps.DeleteFunc(i.told, func(_ string, at time.Time) bool { return now.Sub(at) >= eventsLast }) // so that they are written again
+	// Expired events are forgotten, so that they are written again.
+	maps.DeleteFunc(i.told, func(_ string, at time.Time) bool { return now.Sub(at) >= eventsLast })
 	for _, of := range result.Notes(refused) {
 		for _, n := range of.Notes {
-			if e := newEvent(of.Ingress, n, now); n.Impact > ingress.NoEffect && i.told[e.Namespace+"/"+e.Name].IsZero() {
+			e := newEvent(of.Ingress, n, now)
+			if n.Impact > ingress.NoEffect && i.told[e.Namespace+"/"+e.Name].IsZero() {
 				all = append(all, e)
 			}
 		}
@@ -142,7 +156,10 @@ func (i *ingresses) news(result *ingress.Result, refused map[string]string, now 
 func (w *writer) writeEvent(ctx context.Context, e *corev1.Event) error {
 	of := e.Namespace + "/" + e.InvolvedObject.Name
 	err := w.cluster.Create(ctx, e)
-	if err != nil && !apierrors.IsAlreadyExists(err) && !apierrors.IsNotFound(err) && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
+	isHarmless := apierrors.IsAlreadyExists(err) ||
+		apierrors.IsNotFound(err) ||
+		apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause)
+	if err != nil && !isHarmless {
 		return fmt.Errorf("write an event of Ingress %s: %w", of, err)
 	}
 	w.ingresses.told[e.Namespace+"/"+e.Name] = time.Now()

@@ -26,7 +26,8 @@ var errNewDefinitions = errors.New("the cluster has new custom resource definiti
 
 // definitions says which custom resources a cluster has. Each of them is optional.
 type definitions struct {
-	gatewayClasses, gateways, httpRoutes, grpcRoutes, tcpRoutes, tlsRoutes, grants, listenerSets, tlsPolicies, policies bool
+	gatewayClasses, gateways, listenerSets, grants, tlsPolicies, policies bool
+	httpRoutes, grpcRoutes, tcpRoutes, tlsRoutes                          bool
 
 	isExperimental bool // the Gateway API is from its experimental channel
 }
@@ -74,13 +75,20 @@ func findDefinitions(config *rest.Config) (found definitions, missing []string, 
 // dropForbidden stops serving TCPRoutes and TLSRoutes if the controller may not read them. The role of version 0.3.0 does
 // not allow that, and a watch that never starts would hold up all other kinds.
 func (d *definitions) dropForbidden(ctx context.Context, cluster client.Reader) error {
-	for list, isServed := range map[client.ObjectList]*bool{new(gateway.TCPRouteList): &d.tcpRoutes, new(gateway.TLSRouteList): &d.tlsRoutes} {
+	optional := map[client.ObjectList]*bool{
+		new(gateway.TCPRouteList): &d.tcpRoutes,
+		new(gateway.TLSRouteList): &d.tlsRoutes,
+	}
+	for list, isServed := range optional {
 		if !*isServed {
 			continue
 		}
 		switch err := cluster.List(ctx, list, client.Limit(1)); {
 		case apierrors.IsForbidden(err):
-			slog.Warn("a kind of route is not served: update the controller's ClusterRole, and restart the controller", "error", err.Error())
+			slog.Warn(
+				"a kind of route is not served: update the controller's ClusterRole, and restart the controller",
+				"error", err.Error(),
+			)
 			*isServed = false
 		case err != nil:
 			return fmt.Errorf("list %T: %w", list, err)

@@ -23,7 +23,7 @@ const (
 	leaseDuration = 6 * time.Second // how long it takes another replica to take over after the leader crashes
 	renewDeadline = 5 * time.Second
 	renewEvery    = time.Second
-	renewTimeout  = 2 * time.Second // for one attempt to renew the Lease
+	renewTimeout  = 2 * time.Second // the limit for one attempt to renew the Lease
 )
 
 // Lead runs work whenever this replica holds the Lease, until ctx ends. The context of work is cancelled when the Lease is
@@ -34,12 +34,14 @@ func Lead(ctx context.Context, config *rest.Config, settings derive.Settings, wo
 		return err
 	}
 	config = rest.CopyConfig(config)
-	config.Timeout = renewTimeout // also covers an API server that accepts connections but does not respond
+	// The timeout also covers an API server that accepts connections but does not respond.
+	config.Timeout = renewTimeout
 	client, err := coordination.NewForConfig(config)
 	if err != nil {
 		return err
 	}
-	namespace, name := settings.Namespace, settings.OwnName(leaseName)
+	namespace := settings.Namespace
+	name := settings.OwnName(leaseName)
 	endAbandoned(ctx, client.Leases(namespace), name)
 	// With the same identity in every election, a leader can renew its own Lease after an outage of the API server.
 	identity := host + "_" + string(uuid.NewUUID())
@@ -56,7 +58,10 @@ func Lead(ctx context.Context, config *rest.Config, settings derive.Settings, wo
 			RetryPeriod:     renewEvery,
 			ReleaseOnCancel: true,
 			Callbacks: leaderelection.LeaderCallbacks{
-				OnStartedLeading: func(ctx context.Context) { defer close(ended); work(ctx) },
+				OnStartedLeading: func(ctx context.Context) {
+					defer close(ended)
+					work(ctx)
+				},
 				OnStoppedLeading: func() {},
 			},
 		})
@@ -80,11 +85,16 @@ func endAbandoned(ctx context.Context, leases coordination.LeaseInterface, name 
 		return
 	}
 	renewed := lastChange(lease)
-	lease.Spec.HolderIdentity, lease.Spec.RenewTime = nil, new(metav1.NowMicro())                                                                                                 // the API server records a new time only if a value changes
-	if now, err := leases.Update(ctx, lease, metav1.UpdateOptions{DryRun: []string{metav1.DryRunAll}}); err != nil || lastChange(now).Sub(renewed) <= leaseDuration+time.Second { // the timestamps are in whole seconds
+	// The API server records a new time only if a value changes.
+	lease.Spec.HolderIdentity = nil
+	lease.Spec.RenewTime = new(metav1.NowMicro())
+	now, err := leases.Update(ctx, lease, metav1.UpdateOptions{DryRun: []string{metav1.DryRunAll}})
+	// The timestamps are in whole seconds.
+	if err != nil || lastChange(now).Sub(renewed) <= leaseDuration+time.Second {
 		return
 	}
-	if _, err := leases.Update(ctx, lease, metav1.UpdateOptions{}); err == nil { // the update fails if the holder has just renewed the Lease
+	// The update fails if the holder has just renewed the Lease.
+	if _, err := leases.Update(ctx, lease, metav1.UpdateOptions{}); err == nil {
 		slog.Info("released the expired Lease of the previous leader")
 	}
 }

@@ -26,7 +26,14 @@ import (
 // newScheme returns the scheme with all kinds that the controller reads or writes.
 func newScheme() (*runtime.Scheme, error) {
 	scheme := runtime.NewScheme()
-	return scheme, errors.Join(corev1.AddToScheme(scheme), discoveryv1.AddToScheme(scheme), networkingv1.AddToScheme(scheme), gateway.Install(scheme), gatewayv1beta1.Install(scheme), policy.AddToScheme(scheme))
+	return scheme, errors.Join(
+		corev1.AddToScheme(scheme),
+		discoveryv1.AddToScheme(scheme),
+		networkingv1.AddToScheme(scheme),
+		gateway.Install(scheme),
+		gatewayv1beta1.Install(scheme),
+		policy.AddToScheme(scheme),
+	)
 }
 
 // kinds says which objects are served.
@@ -38,11 +45,18 @@ type kinds struct {
 // list returns the optional kinds to watch. It leaves out the kinds that are always watched.
 func (k kinds) list() (all []client.Object) {
 	for o, isServed := range map[client.Object]bool{
-		new(gateway.GatewayClass): k.gatewayClasses, new(gateway.Gateway): k.gateways, new(gateway.ListenerSet): k.listenerSets,
-		new(gateway.HTTPRoute): k.httpRoutes, new(gateway.GRPCRoute): k.grpcRoutes, new(gatewayv1beta1.ReferenceGrant): k.grants,
-		new(gateway.TCPRoute): k.tcpRoutes, new(gateway.TLSRoute): k.tlsRoutes,
-		new(gateway.BackendTLSPolicy): k.tlsPolicies, new(policy.Policy): k.policies,
-		new(networkingv1.Ingress): k.ingresses, new(networkingv1.IngressClass): k.ingressClasses,
+		new(gateway.GatewayClass):          k.gatewayClasses,
+		new(gateway.Gateway):               k.gateways,
+		new(gateway.ListenerSet):           k.listenerSets,
+		new(gateway.HTTPRoute):             k.httpRoutes,
+		new(gateway.GRPCRoute):             k.grpcRoutes,
+		new(gatewayv1beta1.ReferenceGrant): k.grants,
+		new(gateway.TCPRoute):              k.tcpRoutes,
+		new(gateway.TLSRoute):              k.tlsRoutes,
+		new(gateway.BackendTLSPolicy):      k.tlsPolicies,
+		new(policy.Policy):                 k.policies,
+		new(networkingv1.Ingress):          k.ingresses,
+		new(networkingv1.IngressClass):     k.ingressClasses,
 	} {
 		if isServed {
 			all = append(all, o)
@@ -58,7 +72,8 @@ func (k kinds) secrets() fields.Selector {
 		return fields.OneTermEqualSelector("type", string(corev1.SecretTypeTLS))
 	}
 	return fields.AndSelectors(
-		fields.OneTermNotEqualSelector("type", "helm.sh/release.v1"), fields.OneTermNotEqualSelector("type", string(corev1.SecretTypeServiceAccountToken)),
+		fields.OneTermNotEqualSelector("type", "helm.sh/release.v1"),
+		fields.OneTermNotEqualSelector("type", string(corev1.SecretTypeServiceAccountToken)),
 		fields.OneTermNotEqualSelector("type", string(corev1.SecretTypeDockerConfigJson)),
 	)
 }
@@ -84,12 +99,23 @@ func watch(ctx context.Context, config *rest.Config, scheme *runtime.Scheme, kin
 	objects, err := cache.New(config, cache.Options{
 		Scheme:           scheme,
 		DefaultTransform: cache.TransformStripManagedFields(),
-		ByObject:         map[client.Object]cache.ByObject{new(corev1.Secret): {Field: kinds.secrets()}, new(corev1.ConfigMap): {Transform: kinds.trimConfigMap}},
+		ByObject: map[client.Object]cache.ByObject{
+			new(corev1.Secret):    {Field: kinds.secrets()},
+			new(corev1.ConfigMap): {Transform: kinds.trimConfigMap},
+		},
 	})
 	if err != nil {
 		return nil, err
 	}
-	for _, kind := range append(kinds.list(), new(corev1.Service), new(discoveryv1.EndpointSlice), new(corev1.Secret), new(corev1.ConfigMap), new(corev1.Namespace)) {
+	watched := append(
+		kinds.list(),
+		new(corev1.Service),
+		new(discoveryv1.EndpointSlice),
+		new(corev1.Secret),
+		new(corev1.ConfigMap),
+		new(corev1.Namespace),
+	)
+	for _, kind := range watched {
 		informer, err := objects.GetInformer(ctx, kind, cache.BlockUntilSynced(false))
 		if err != nil {
 			return nil, fmt.Errorf("watch %T: %w", kind, err)
@@ -126,8 +152,14 @@ func isSameSpec(old, now any) bool {
 	}
 	a, isObject := old.(client.Object)
 	b, isStill := now.(client.Object)
-	return isObject && isStill && a.GetGeneration() == b.GetGeneration() && b.GetGeneration() > 0 && a.GetUID() == b.GetUID() &&
-		b.GetDeletionTimestamp().Equal(a.GetDeletionTimestamp()) && maps.Equal(a.GetLabels(), b.GetLabels()) && maps.Equal(a.GetAnnotations(), b.GetAnnotations())
+	return isObject &&
+		isStill &&
+		a.GetGeneration() == b.GetGeneration() &&
+		b.GetGeneration() > 0 &&
+		a.GetUID() == b.GetUID() &&
+		b.GetDeletionTimestamp().Equal(a.GetDeletionTimestamp()) &&
+		maps.Equal(a.GetLabels(), b.GetLabels()) &&
+		maps.Equal(a.GetAnnotations(), b.GetAnnotations())
 }
 
 // read returns all objects from the cache. The caller must not modify them.
@@ -151,9 +183,21 @@ func read(ctx context.Context, objects client.Reader, kinds kinds) (*derive.Clus
 		policies     policy.PolicyList
 	)
 	for list, isServed := range map[client.ObjectList]bool{
-		&services: true, &slices: true, &secrets: true, &configMaps: true, &namespaces: true,
-		&classes: kinds.gatewayClasses, &gateways: kinds.gateways, &listenerSets: kinds.listenerSets, &httpRoutes: kinds.httpRoutes, &grpcRoutes: kinds.grpcRoutes,
-		&tcpRoutes: kinds.tcpRoutes, &tlsRoutes: kinds.tlsRoutes, &grants: kinds.grants, &tlsPolicies: kinds.tlsPolicies, &policies: kinds.policies,
+		&services:     true,
+		&slices:       true,
+		&secrets:      true,
+		&configMaps:   true,
+		&namespaces:   true,
+		&classes:      kinds.gatewayClasses,
+		&gateways:     kinds.gateways,
+		&listenerSets: kinds.listenerSets,
+		&httpRoutes:   kinds.httpRoutes,
+		&grpcRoutes:   kinds.grpcRoutes,
+		&tcpRoutes:    kinds.tcpRoutes,
+		&tlsRoutes:    kinds.tlsRoutes,
+		&grants:       kinds.grants,
+		&tlsPolicies:  kinds.tlsPolicies,
+		&policies:     kinds.policies,
 	} {
 		if !isServed {
 			continue

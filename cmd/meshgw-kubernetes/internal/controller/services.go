@@ -39,10 +39,12 @@ func (w *writer) writeServices(ctx context.Context, all []corev1.Service, plan *
 		w.services[name] = s
 	}
 	for name, s := range existing {
-		if plan.Keeps(s) || (!w.kinds.gateways && derive.IsOfGateway(s)) { // without the definition, it is not known which Gateways exist
+		// Without the definition, it is not known which Gateways exist.
+		if plan.Keeps(s) || (!w.kinds.gateways && derive.IsOfGateway(s)) {
 			continue
 		}
-		if refusal := w.cluster.Delete(ctx, s, client.Preconditions{ResourceVersion: &s.ResourceVersion}); refusal != nil && !apierrors.IsNotFound(refusal) {
+		unchanged := client.Preconditions{ResourceVersion: &s.ResourceVersion}
+		if refusal := w.cluster.Delete(ctx, s, unchanged); refusal != nil && !apierrors.IsNotFound(refusal) {
 			err = errors.Join(err, fmt.Errorf("delete Service %s: %w", name, refusal))
 		}
 		delete(w.services, name)
@@ -58,5 +60,6 @@ func (w *writer) apply(ctx context.Context, s *corev1.Service) error {
 		return err
 	}
 	delete(fields, "status")
-	return w.cluster.Apply(ctx, client.ApplyConfigurationFromUnstructured(&unstructured.Unstructured{Object: fields}), client.FieldOwner("meshgw-kubernetes"), client.ForceOwnership)
+	applied := client.ApplyConfigurationFromUnstructured(&unstructured.Unstructured{Object: fields})
+	return w.cluster.Apply(ctx, applied, client.FieldOwner("meshgw-kubernetes"), client.ForceOwnership)
 }

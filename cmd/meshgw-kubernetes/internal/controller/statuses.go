@@ -60,10 +60,12 @@ func (w *writer) tell(ctx context.Context, v verdict) (err error) {
 	}
 	isOutdated := false
 	for _, o := range all {
-		if ctx.Err() != nil || (time.Since(start) > tellAtLeast && (err != nil || len(w.latest) > 0)) {
+		shouldYield := time.Since(start) > tellAtLeast && (err != nil || len(w.latest) > 0)
+		if ctx.Err() != nil || shouldYield {
 			return err
 		}
-		if w.written[o.GetUID()] == o.GetResourceVersion() && o.GetUID() != "" { // the verdict is older than that write
+		if w.written[o.GetUID()] == o.GetResourceVersion() && o.GetUID() != "" {
+			// The verdict is older than the last write of this object.
 			isOutdated = true
 			continue
 		}

@@ -54,14 +54,20 @@ func (b *builder) attachPolicy(p *ourPolicy, index int) {
 		p.problem = invalid(field+".sectionName", errors.New("only a listener of a Gateway can be named"))
 		at.listener = ""
 	case g != nil && !slices.ContainsFunc(g.Spec.Listeners, hasName):
-		p.misfit = &problem{string(gateway.PolicyReasonTargetNotFound), fmt.Sprintf("%s.sectionName: Gateway %s has no listener %s", field, at.object, at.listener)}
+		p.misfit = &problem{
+			string(gateway.PolicyReasonTargetNotFound),
+			fmt.Sprintf("%s.sectionName: Gateway %s has no listener %s", field, at.object, at.listener),
+		}
 		p.gateways[g] = true
 	}
 	switch other := b.policies[at]; other {
 	case nil, p:
 		b.policies[at] = p
 	default:
-		p.misfit = &problem{string(gateway.PolicyReasonConflicted), fmt.Sprintf("%s: %s has the same target, and is older", field, other.Name)}
+		p.misfit = &problem{
+			string(gateway.PolicyReasonConflicted),
+			fmt.Sprintf("%s: %s has the same target, and is older", field, other.Name),
+		}
 		b.conflicting[at] = append(b.conflicting[at], p)
 	}
 }
@@ -77,7 +83,10 @@ func (b *builder) policyFor(at target, r *route, users ...*ourGateway) *ourPolic
 		p.gateways[g] = true
 		for _, other := range b.conflicting[at] {
 			other.gateways[g] = true
-			r.warn(g, policyApplied, problem{string(gateway.PolicyReasonConflicted), fmt.Sprintf("Policy %s does not apply, because Policy %s has the same target and is older", key(other), key(p))})
+			r.warn(g, policyApplied, problem{
+				string(gateway.PolicyReasonConflicted),
+				fmt.Sprintf("Policy %s does not apply, because Policy %s has the same target and is older", key(other), key(p)),
+			})
 		}
 	}
 	return p
@@ -110,7 +119,10 @@ func (b *builder) policiesAt(r *route, l *listener) routePolicies {
 	}
 	for _, p := range []*ourPolicy{out.nearest, out.auth} {
 		if p != nil && p.problem != nil {
-			r.warn(l.gateway, policyApplied, problem{p.problem.reason, fmt.Sprintf("all clients are rejected, because Policy %s is invalid: %s", key(p), p.problem.message)})
+			r.warn(l.gateway, policyApplied, problem{
+				p.problem.reason,
+				fmt.Sprintf("all clients are rejected, because Policy %s is invalid: %s", key(p), p.problem.message),
+			})
 		}
 	}
 	return out

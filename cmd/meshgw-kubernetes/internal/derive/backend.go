@@ -23,7 +23,8 @@ type backend struct {
 	policy   *tlsPolicy              // nil without TLS
 	tls      *routetable.UpstreamTLS // derived from policy, and may include the Gateway's client certificate
 	settings *ourPolicy              // nil if the defaults apply
-	sticky   *routetable.Sticky      // from the sessionPersistence of a rule; may be nil
+	// sticky comes from the sessionPersistence of a rule. It may be nil.
+	sticky *routetable.Sticky
 }
 
 // resolve returns the name of the upstream for a Service that a route refers to, or why the reference is invalid. The
@@ -33,19 +34,42 @@ func (b *builder) resolve(r *route, ref gateway.BackendObjectReference, m mode) 
 	service := b.services[namespace+"/"+string(ref.Name)]
 	switch {
 	case valueOr(ref.Group, "") != "" || valueOr(ref.Kind, "Service") != "Service":
-		return "", &problem{string(gateway.RouteReasonInvalidKind), fmt.Sprintf("kind: %s is no Service", valueOr(ref.Kind, ""))}
-	case !b.mayRefer(r.kind, r.GetNamespace(), "Service", namespace, string(ref.Name)): // checked first, so that the error does not reveal whether the object exists
-		return "", &problem{string(gateway.RouteReasonRefNotPermitted), fmt.Sprintf("namespace: no ReferenceGrant in %s lets a %s of %s use its Services", namespace, r.kind, r.GetNamespace())}
+		return "", &problem{
+			string(gateway.RouteReasonInvalidKind),
+			fmt.Sprintf("kind: %s is no Service", valueOr(ref.Kind, "")),
+		}
+	// The grant is checked first, so that the error does not reveal whether the object exists.
+	case !b.mayRefer(r.kind, r.GetNamespace(), "Service", namespace, string(ref.Name)):
+		return "", &problem{
+			string(gateway.RouteReasonRefNotPermitted),
+			fmt.Sprintf("namespace: no ReferenceGrant in %s lets a %s of %s use its Services", namespace, r.kind, r.GetNamespace()),
+		}
 	case service == nil:
-		return "", &problem{string(gateway.RouteReasonBackendNotFound), fmt.Sprintf("name: there is no Service %s/%s", namespace, ref.Name)}
+		return "", &problem{
+			string(gateway.RouteReasonBackendNotFound),
+			fmt.Sprintf("name: there is no Service %s/%s", namespace, ref.Name),
+		}
 	case service.Spec.Type == corev1.ServiceTypeExternalName:
-		return "", &problem{string(gateway.RouteReasonInvalidKind), fmt.Sprintf("name: Service %s/%s is an ExternalName, which would get round ReferenceGrants", namespace, ref.Name)}
+		return "", &problem{
+			string(gateway.RouteReasonInvalidKind),
+			fmt.Sprintf("name: Service %s/%s is an ExternalName, which would get round ReferenceGrants", namespace, ref.Name),
+		}
 	}
-	i := slices.IndexFunc(service.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == valueOr(ref.Port, 0) && IsTCP(&p) })
+	i := slices.IndexFunc(service.Spec.Ports, func(p corev1.ServicePort) bool {
+		return p.Port == valueOr(ref.Port, 0) && IsTCP(&p)
+	})
 	if i < 0 {
-		return "", &problem{string(gateway.RouteReasonBackendNotFound), fmt.Sprintf("port: Service %s/%s has no port %d", namespace, ref.Name, valueOr(ref.Port, 0))}
+		return "", &problem{
+			string(gateway.RouteReasonBackendNotFound),
+			fmt.Sprintf("port: Service %s/%s has no port %d", namespace, ref.Name, valueOr(ref.Port, 0)),
+		}
 	}
-	to := backend{service: service, port: &service.Spec.Ports[i], set: TableName(b.Region, namespace, service.Name, strconv.Itoa(int(service.Spec.Ports[i].Port)))}
+	port := &service.Spec.Ports[i]
+	to := backend{
+		service: service,
+		port:    port,
+		set:     TableName(b.Region, namespace, service.Name, strconv.Itoa(int(port.Port))),
+	}
 	if m.isHTTP() || m == modeTerminate { // in other modes, the client's bytes must arrive unchanged
 		to.policy = b.tlsFor(service, to.port, r)
 	}
@@ -59,7 +83,10 @@ func (b *builder) resolve(r *route, ref gateway.BackendObjectReference, m mode) 
 	to.settings = b.policyFor(target{kind: "Service", object: key(service)}, r, r.gateways()...)
 	if p := to.settings; p != nil {
 		if why := p.configure(new(to.upstream(upstream))); why != nil {
-			r.warn(nil, policyApplied, problem{why.reason, fmt.Sprintf("Policy %s does not apply to Service %s: %s", key(p), key(service), why.message)})
+			r.warn(nil, policyApplied, problem{
+				why.reason,
+				fmt.Sprintf("Policy %s does not apply to Service %s: %s", key(p), key(service), why.message),
+			})
 		}
 	}
 	b.backends[upstream] = to
@@ -85,7 +112,10 @@ func (to *backend) chooseProtocol(r *route) *problem {
 		to.tls = p.tls
 		to.protocol += "tls"
 	case !r.isTCP() && (speaks == "https" || speaks == "kubernetes.io/wss"):
-		return &problem{string(gateway.RouteReasonUnsupportedProtocol), fmt.Sprintf("port: Service %s wants TLS, and no BackendTLSPolicy says how to verify it", key(to.service))}
+		return &problem{
+			string(gateway.RouteReasonUnsupportedProtocol),
+			fmt.Sprintf("port: Service %s wants TLS, and no BackendTLSPolicy says how to verify it", key(to.service)),
+		}
 	}
 	return nil
 }
@@ -112,7 +142,8 @@ func (b *builder) presenting(upstream string, c *clientCert) string {
 	own := *to.tls
 	own.Cert = c.files.Cert
 	own.Key = c.files.Key
-	to.tls, upstream = &own, TableName(upstream, hash(own.Cert))
+	to.tls = &own
+	upstream = TableName(upstream, hash(own.Cert))
 	b.backends[upstream] = to
 	return upstream
 }
@@ -146,7 +177,8 @@ func (b *builder) addUpstreams() {
 			b.plan.Table.Upstreams = append(b.plan.Table.Upstreams, routetable.Upstream{Name: name, Protocol: TCP})
 			return
 		}
-		b.plan.AddSet(to.service.Namespace, to.set, Addresses(to.service, b.slices[key(to.service)], to.port.Name))
+		addresses := Addresses(to.service, b.slices[key(to.service)], to.port.Name)
+		b.plan.AddSet(to.service.Namespace, to.set, addresses)
 		if to.tls != nil && to.policy.ca != "" {
 			b.plan.AddSecret(to.service.Namespace, to.policy.ca, to.policy.authorities)
 		}
@@ -187,7 +219,8 @@ func Addresses(service *corev1.Service, in []*discoveryv1.EndpointSlice, port st
 				continue
 			}
 			for _, e := range s.Endpoints {
-				at := net.JoinHostPort(e.Addresses[0], strconv.Itoa(int(*p.Port))) // the API defines no meaning for further addresses
+				// The API defines no meaning for further addresses.
+				at := net.JoinHostPort(e.Addresses[0], strconv.Itoa(int(*p.Port)))
 				switch {
 				case valueOr(e.Conditions.Ready, true):
 					ready = append(ready, at)

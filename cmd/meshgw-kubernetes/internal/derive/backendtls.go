@@ -43,7 +43,8 @@ func (b *builder) addTLSPolicies() {
 			if target.Group != "" || target.Kind != "Service" {
 				continue
 			}
-			service, port := p.Namespace+"/"+string(target.Name), string(valueOr(target.SectionName, ""))
+			service := p.Namespace + "/" + string(target.Name)
+			port := string(valueOr(target.SectionName, ""))
 			of := b.serviceTLS[service]
 			if of == nil {
 				of = &serviceTLS{byPort: map[string]*tlsPolicy{}}
@@ -51,12 +52,20 @@ func (b *builder) addTLSPolicies() {
 			}
 			of.all = append(of.all, p)
 			if other := of.byPort[port]; other != nil {
-				p.problem = &problem{string(gateway.PolicyReasonConflicted), fmt.Sprintf("spec.targetRefs[%d]: %s has the same target, and is older", i, other.Name)}
+				p.problem = &problem{
+					string(gateway.PolicyReasonConflicted),
+					fmt.Sprintf("spec.targetRefs[%d]: %s has the same target, and is older", i, other.Name),
+				}
 				continue
 			}
 			of.byPort[port] = p
-			if s := b.services[service]; port != "" && s != nil && !slices.ContainsFunc(s.Spec.Ports, func(o corev1.ServicePort) bool { return o.Name == port }) {
-				p.problem = &problem{string(gateway.PolicyReasonTargetNotFound), fmt.Sprintf("spec.targetRefs[%d].sectionName: Service %s has no port %s", i, service, port)}
+			s := b.services[service]
+			hasName := func(o corev1.ServicePort) bool { return o.Name == port }
+			if port != "" && s != nil && !slices.ContainsFunc(s.Spec.Ports, hasName) {
+				p.problem = &problem{
+					string(gateway.PolicyReasonTargetNotFound),
+					fmt.Sprintf("spec.targetRefs[%d].sectionName: Service %s has no port %s", i, service, port),
+				}
 			}
 		}
 	}
@@ -92,7 +101,10 @@ func (b *builder) checkTLSPolicy(p *tlsPolicy) {
 	case len(p.Spec.Options) > 0:
 		p.problem = &problem{string(gateway.PolicyReasonInvalid), "spec.options: there are none"}
 	case known != "" && known != gateway.WellKnownCACertificatesSystem:
-		p.problem = &problem{string(gateway.PolicyReasonInvalid), "spec.validation.wellKnownCACertificates: only System is known"}
+		p.problem = &problem{
+			string(gateway.PolicyReasonInvalid),
+			"spec.validation.wellKnownCACertificates: only System is known",
+		}
 	case known == "" && p.authorities == "":
 		p.problem = &problem{string(gateway.BackendTLSPolicyReasonNoValidCACertificate), p.refs.message}
 	case known == "":

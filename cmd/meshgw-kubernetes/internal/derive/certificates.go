@@ -17,7 +17,10 @@ import (
 // certificates returns the Secrets with the certificates of a listener that terminates TLS.
 func (b *builder) certificates(l *listener) (all []*corev1.Secret, p *problem) {
 	if l.TLS == nil || len(l.TLS.CertificateRefs) == 0 {
-		return nil, &problem{string(gateway.ListenerReasonInvalidCertificateRef), "tls.certificateRefs: a certificate is needed"}
+		return nil, &problem{
+			string(gateway.ListenerReasonInvalidCertificateRef),
+			"tls.certificateRefs: a certificate is needed",
+		}
 	}
 	if valueOr(l.TLS.Mode, gateway.TLSModeTerminate) != gateway.TLSModeTerminate {
 		return nil, &problem{string(gateway.ListenerReasonUnsupportedValue), "tls.mode: only Terminate is served"}
@@ -40,10 +43,17 @@ func (b *builder) certificate(kind, from string, ref gateway.SecretObjectReferen
 	switch {
 	case valueOr(ref.Group, "") != "" || valueOr(ref.Kind, "Secret") != "Secret":
 		return nil, &problem{invalid, string(valueOr(ref.Kind, "")) + " is no Secret"}
-	case !b.mayRefer(kind, from, "Secret", namespace, string(ref.Name)): // checked first, so that the error does not reveal whether the object exists
-		return nil, &problem{string(gateway.ListenerReasonRefNotPermitted), fmt.Sprintf("no ReferenceGrant in %s lets a %s of %s use its Secrets", namespace, kind, from)}
+	// The grant is checked first, so that the error does not reveal whether the object exists.
+	case !b.mayRefer(kind, from, "Secret", namespace, string(ref.Name)):
+		return nil, &problem{
+			string(gateway.ListenerReasonRefNotPermitted),
+			fmt.Sprintf("no ReferenceGrant in %s lets a %s of %s use its Secrets", namespace, kind, from),
+		}
 	case secret == nil || secret.Type != corev1.SecretTypeTLS:
-		return nil, &problem{invalid, fmt.Sprintf("there is no Secret %s/%s of the type %s", namespace, ref.Name, corev1.SecretTypeTLS)}
+		return nil, &problem{
+			invalid,
+			fmt.Sprintf("there is no Secret %s/%s of the type %s", namespace, ref.Name, corev1.SecretTypeTLS),
+		}
 	}
 	if err := b.Checker.Check(secret); err != nil {
 		return nil, &problem{invalid, fmt.Sprintf("Secret %s/%s: %v", namespace, ref.Name, err)}
@@ -57,7 +67,8 @@ func (b *builder) addSecret(s *corev1.Secret) (files routetable.CertificateFiles
 	private := TableName(b.Region, s.Namespace, s.Name, "key")
 	b.plan.AddSecret(s.Namespace, cert, string(s.Data[corev1.TLSCertKey]))
 	b.plan.AddSecret(s.Namespace, private, string(s.Data[corev1.TLSPrivateKeyKey]))
-	return routetable.CertificateFiles{Cert: "secret:" + cert, Key: "secret:" + private}, []string{"secret/" + cert, "secret/" + private}
+	references := routetable.CertificateFiles{Cert: "secret:" + cert, Key: "secret:" + private}
+	return references, []string{"secret/" + cert, "secret/" + private}
 }
 
 // addCertificates adds a Gateway listener's certificates and client CAs to a listener of the table.
@@ -77,10 +88,12 @@ func (b *builder) addCertificates(l *listener, at *routetable.Listener) {
 	if ca, isSecret := strings.CutPrefix(at.TLS.ClientCA, "secret:"); isSecret {
 		l.needs = append(l.needs, "secret/"+ca)
 	}
-	secrets, _ := b.certificates(l) // it was checked
+	secrets, _ := b.certificates(l) // the certificates were checked before
 	port := l.gateway.ports[l.Port]
 	catchAll := port.hosts[""]
-	isFallback := l == catchAll || (l.kind == "Gateway" && (catchAll == nil || !catchAll.isServed())) // for clients that ask for an unknown name
+	// The fallback serves clients that ask for an unknown name.
+	hasCatchAll := catchAll != nil && catchAll.isServed()
+	isFallback := l == catchAll || (l.kind == "Gateway" && !hasCatchAll)
 	for _, s := range secrets {
 		files, needs := b.addSecret(s)
 		l.needs = append(l.needs, needs...)
@@ -102,11 +115,13 @@ func (b *builder) bindCertificates(l *listener, secrets []*corev1.Secret, to *ro
 	for _, s := range secrets {
 		files, _ := b.addSecret(s)
 		to.HostCertificates[l.host] = append(to.HostCertificates[l.host], files)
-		leaf, _ := b.Checker.Leaf(s)         // it was checked
+		leaf, _ := b.Checker.Leaf(s)         // the certificates were checked before
 		for _, name := range leaf.DNSNames { // an exact name wins over a wildcard
 			name = strings.ToLower(name)
-			if len(secrets) > 1 && name != l.host && routetable.IsHostPattern(name) && l.gateway.ports[l.Port].owner(name) == l {
-				to.HostCertificates[name], l.names = append(to.HostCertificates[name], files), append(l.names, name)
+			isOtherHost := name != l.host && routetable.IsHostPattern(name)
+			if len(secrets) > 1 && isOtherHost && l.gateway.ports[l.Port].owner(name) == l {
+				to.HostCertificates[name] = append(to.HostCertificates[name], files)
+				l.names = append(l.names, name)
 			}
 		}
 	}
@@ -136,7 +151,8 @@ func (b *builder) authorities(g *ourGateway, v *gateway.FrontendTLSValidation) (
 		case ref.Group != "" || ref.Kind != "ConfigMap":
 			reason = gateway.ListenerReasonInvalidCACertificateKind
 			why = string(ref.Kind) + " is no ConfigMap"
-		case !b.mayRefer("Gateway", g.Namespace, "ConfigMap", namespace, string(ref.Name)): // checked first, so that the error does not reveal whether the object exists
+		// The grant is checked first, so that the error does not reveal whether the object exists.
+		case !b.mayRefer("Gateway", g.Namespace, "ConfigMap", namespace, string(ref.Name)):
 			reason = gateway.ListenerReasonRefNotPermitted
 			why = fmt.Sprintf("no ReferenceGrant in %s lets a Gateway of %s use its ConfigMaps", namespace, g.Namespace)
 		default:
@@ -175,7 +191,8 @@ func (b *builder) addClientCert(g *ourGateway) {
 	if g.Spec.TLS == nil || g.Spec.TLS.Backend == nil || g.Spec.TLS.Backend.ClientCertificateRef == nil {
 		return
 	}
-	secret, p := b.certificate("Gateway", g.Namespace, *g.Spec.TLS.Backend.ClientCertificateRef, string(gateway.GatewayReasonInvalidClientCertificateRef))
+	ref := *g.Spec.TLS.Backend.ClientCertificateRef
+	secret, p := b.certificate("Gateway", g.Namespace, ref, string(gateway.GatewayReasonInvalidClientCertificateRef))
 	if p != nil {
 		g.refs = &problem{p.reason, "spec.tls.backend.clientCertificateRef: " + p.message}
 		return

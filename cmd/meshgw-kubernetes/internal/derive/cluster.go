@@ -44,7 +44,13 @@ type index struct {
 }
 
 func newIndex(c *Cluster) index {
-	x := index{c, map[string]*corev1.Service{}, map[string][]*discoveryv1.EndpointSlice{}, map[string]*corev1.Secret{}, map[string]*corev1.ConfigMap{}}
+	x := index{
+		Cluster:    c,
+		services:   map[string]*corev1.Service{},
+		slices:     map[string][]*discoveryv1.EndpointSlice{},
+		secrets:    map[string]*corev1.Secret{},
+		configMaps: map[string]*corev1.ConfigMap{},
+	}
 	for i := range c.Services {
 		x.services[key(&c.Services[i])] = &c.Services[i]
 	}
@@ -74,7 +80,9 @@ func (x *index) mayRefer(fromKind, from, toKind, to, name string) bool {
 				return string(f.Group) == group && string(f.Kind) == fromKind && string(f.Namespace) == from
 			}) &&
 			slices.ContainsFunc(g.Spec.To, func(t gatewayv1beta1.ReferenceGrantTo) bool {
-				return t.Group == "" && string(t.Kind) == toKind && string(valueOr(t.Name, gateway.ObjectName(name))) == name
+				return t.Group == "" &&
+					string(t.Kind) == toKind &&
+					string(valueOr(t.Name, gateway.ObjectName(name))) == name
 			})
 	})
 }

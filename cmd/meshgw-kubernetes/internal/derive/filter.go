@@ -30,7 +30,8 @@ func (b *builder) addFilters(r *route, rule *rule, out *routetable.Route) *probl
 		case f.RequestMirror != nil:
 			upstream, p := b.resolve(r, f.RequestMirror.BackendRef, modeHTTP)
 			if p != nil {
-				rule.unresolved = cmp.Or(rule.unresolved, p.in(field+".requestMirror.backendRef")) // nothing is mirrored
+				// Nothing is mirrored.
+				rule.unresolved = cmp.Or(rule.unresolved, p.in(field+".requestMirror.backendRef"))
 				continue
 			}
 			rule.needs = append(rule.needs, b.backends[upstream].needs()...)
@@ -38,7 +39,10 @@ func (b *builder) addFilters(r *route, rule *rule, out *routetable.Route) *probl
 		case f.CORS != nil:
 			out.CORS = cors(f.CORS)
 		case f.ExtensionRef != nil:
-			rule.unresolved = &problem{string(gateway.RouteReasonInvalidKind), fmt.Sprintf("%s.extensionRef.kind: %s is not supported", field, f.ExtensionRef.Kind)}
+			rule.unresolved = &problem{
+				string(gateway.RouteReasonInvalidKind),
+				fmt.Sprintf("%s.extensionRef.kind: %s is not supported", field, f.ExtensionRef.Kind),
+			}
 			return unsupported(rule.unresolved.message)
 		default:
 			return unsupported(fmt.Sprintf("%s.type: %s is not supported", field, f.Type))
@@ -95,7 +99,7 @@ func path(m *gateway.HTTPPathModifier) (whole string, prefix *string) {
 func redirect(f *gateway.HTTPRequestRedirectFilter) *routetable.Redirect {
 	to := &routetable.Redirect{Status: valueOr(f.StatusCode, 302), Scheme: valueOr(f.Scheme, ""), Host: string(valueOr(f.Hostname, "")), Port: int(valueOr(f.Port, 0))}
 	to.Path, to.PathPrefix = path(f.Path)
-	to.AllowLoop = true // as the Gateway API specifies
+	to.AllowLoop = true // the Gateway API specifies this
 	return to
 }
 

@@ -27,7 +27,8 @@ var (
 
 // usage is the part of a capacity that one item of a namespace uses.
 type usage struct {
-	namespace    string // if empty, it belongs to the installation and always stays
+	// namespace is empty for an item of the installation itself, which always stays.
+	namespace    string
 	bytes, items int
 }
 
@@ -82,7 +83,9 @@ func (p *Plan) Fit() {
 	for i := range p.Table.Listeners {
 		p.fitListener(&p.Table.Listeners[i])
 	}
-	fitValues(p, "endpoint-set", p.Sets, setCapacity, func(addresses []string) int { return len(strings.Join(addresses, " ")) })
+	fitValues(p, "endpoint-set", p.Sets, setCapacity, func(addresses []string) int {
+		return len(strings.Join(addresses, " "))
+	})
 	fitValues(p, "secret", p.Secrets, secretCapacity, func(content string) int { return len(content) })
 	for i := range p.Table.Routes { // the mesh may still have older passwords under the same name
 		r := &p.Table.Routes[i]
@@ -101,7 +104,8 @@ func (p *Plan) Fit() {
 // fail makes a route reject its requests, unless why is empty.
 func (p *Plan) fail(r *routetable.Route, why string) {
 	if why != "" {
-		*r, p.LeftOut["route/"+r.Name] = Failing(r), why
+		*r = Failing(r)
+		p.LeftOut["route/"+r.Name] = why
 	}
 }
 

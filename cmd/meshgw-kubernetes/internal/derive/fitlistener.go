@@ -29,7 +29,8 @@ func (p *Plan) fitListener(l *routetable.Listener) {
 	if jsonSize(l) <= listenerCapacity.bytes {
 		return
 	}
-	claims, sizes := p.claims[l.Name], hostSizes(l)
+	claims := p.claims[l.Name]
+	sizes := hostSizes(l)
 	all := make([]usage, len(claims), len(claims)+1)
 	for i, c := range claims {
 		all[i].namespace = c.Namespace
@@ -46,7 +47,8 @@ func (p *Plan) fitListener(l *routetable.Listener) {
 	isKept := map[string]bool{"*": true}
 	for _, i := range listenerCapacity.exceeding(append(all, usage{bytes: jsonSize(bare)})) {
 		c := claims[i]
-		reasons[c.Host], isKept[c.Host] = listenerCapacity.reason(c.Namespace), false
+		reasons[c.Host] = listenerCapacity.reason(c.Namespace)
+		isKept[c.Host] = false
 		p.LeftOut[claimKey(l.Name, c.Host)] = reasons[c.Host]
 	}
 	for _, c := range claims {
@@ -90,14 +92,17 @@ func hostSizes(l *routetable.Listener) map[string]int {
 
 // withHosts returns a copy of a listener that has only the entries of some hosts.
 func withHosts(l *routetable.Listener, isKept func(host string) bool) routetable.Listener {
-	out, isDropped := *l, func(host string) bool { return !isKept(host) }
+	out := *l
+	isDropped := func(host string) bool { return !isKept(host) }
 	out.Hosts = slices.DeleteFunc(slices.Clone(l.Hosts), isDropped)
 	if l.TLS == nil {
 		return out
 	}
 	tls := *l.TLS
 	tls.SeparateHosts = slices.DeleteFunc(slices.Clone(tls.SeparateHosts), isDropped)
-	tls.HostCertificates, tls.HostClientCAs, tls.HostClientCRLs = keepKeys(tls.HostCertificates, isKept), keepKeys(tls.HostClientCAs, isKept), keepKeys(tls.HostClientCRLs, isKept)
+	tls.HostCertificates = keepKeys(tls.HostCertificates, isKept)
+	tls.HostClientCAs = keepKeys(tls.HostClientCAs, isKept)
+	tls.HostClientCRLs = keepKeys(tls.HostClientCRLs, isKept)
 	if isDropped("*") {
 		tls.Certificates = tls.Certificates[:min(1, len(tls.Certificates))]
 		tls.ClientCA = ""

@@ -14,7 +14,7 @@ import (
 type routeGroup struct {
 	namespace string
 	routes    []*routetable.Route
-	created   string // of the youngest route
+	created   string // the creation time of the youngest route
 }
 
 // fitTable removes the listeners and route groups that do not fit in the table, together with the objects that only they
@@ -25,7 +25,8 @@ func (p *Plan) fitTable() {
 	objects := p.Table.Objects()
 	for o := range objects.All {
 		size := tableSize(o)
-		sizes[o.ID().String()], total = size, total+size
+		sizes[o.ID().String()] = size
+		total += size
 	}
 	if total <= tableCapacity.bytes && len(sizes) <= tableCapacity.items {
 		return
@@ -41,7 +42,8 @@ func (p *Plan) fitTable() {
 			u.bytes += sizes[id]
 			u.items++
 		}
-		all, members = append(all, u), append(members, own)
+		all = append(all, u)
+		members = append(members, own)
 	}
 	for _, l := range p.Table.Listeners {
 		add(p.owners["listener/"+l.Name], []string{"listener/" + l.Name}, nil)
@@ -49,14 +51,16 @@ func (p *Plan) fitTable() {
 	for _, g := range p.routeGroups() {
 		var own, used []string
 		for _, r := range g.routes {
-			own, used = append(own, "route/"+r.Name), append(used, usedBy(r)...)
+			own = append(own, "route/"+r.Name)
+			used = append(used, usedBy(r)...)
 		}
 		add(g.namespace, own, used)
 	}
 	isRemoved := map[string]bool{}
 	for _, i := range tableCapacity.exceeding(all) {
 		for _, id := range members[i] {
-			isRemoved[id], p.LeftOut[id] = true, tableCapacity.reason(all[i].namespace)
+			isRemoved[id] = true
+			p.LeftOut[id] = tableCapacity.reason(all[i].namespace)
 		}
 	}
 	p.remove(isRemoved)
@@ -76,11 +80,15 @@ func tableSize(o routetable.Object) int {
 // remove removes listeners and routes, and the upstreams and limits that no other route uses.
 func (p *Plan) remove(isRemoved map[string]bool) {
 	t := p.Table
-	t.Listeners = slices.DeleteFunc(t.Listeners, func(l routetable.Listener) bool { return isRemoved["listener/"+l.Name] })
+	t.Listeners = slices.DeleteFunc(t.Listeners, func(l routetable.Listener) bool {
+		return isRemoved["listener/"+l.Name]
+	})
 	isUsed := map[string]bool{}
 	routes := t.Routes[:0]
 	for _, r := range t.Routes {
-		r.Listeners = slices.DeleteFunc(slices.Clone(r.Listeners), func(name string) bool { return isRemoved["listener/"+name] })
+		r.Listeners = slices.DeleteFunc(slices.Clone(r.Listeners), func(name string) bool {
+			return isRemoved["listener/"+name]
+		})
 		if isRemoved["route/"+r.Name] || len(r.Listeners) == 0 {
 			continue
 		}
@@ -90,7 +98,9 @@ func (p *Plan) remove(isRemoved map[string]bool) {
 		}
 	}
 	t.Routes = routes
-	t.Upstreams = slices.DeleteFunc(t.Upstreams, func(u routetable.Upstream) bool { return !isUsed["upstream/"+u.Name] })
+	t.Upstreams = slices.DeleteFunc(t.Upstreams, func(u routetable.Upstream) bool {
+		return !isUsed["upstream/"+u.Name]
+	})
 	t.Limits = slices.DeleteFunc(t.Limits, func(l routetable.Limit) bool { return !isUsed["limit/"+l.Name] })
 }
 

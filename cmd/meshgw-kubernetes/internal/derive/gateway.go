@@ -11,7 +11,7 @@ import (
 // ourGateway is a Gateway whose class belongs to this controller.
 type ourGateway struct {
 	*gateway.Gateway
-	listeners  []*listener // its own, then those of its ListenerSets
+	listeners  []*listener // the Gateway's own listeners, then those of its ListenerSets
 	sets       []*listenerSet
 	ports      map[gateway.PortNumber]port
 	service    *corev1.Service // the Service in the cluster, or nil if it does not exist yet
@@ -22,7 +22,8 @@ type ourGateway struct {
 
 // port describes the listeners on one port of a Gateway.
 type port struct {
-	mode  mode                 // of its listeners, apart from those that pass TLS through
+	// mode is the mode of the port's listeners, apart from those that pass TLS through.
+	mode  mode
 	hosts map[string]*listener // the first listener for each host, without the asterisk; the empty key means all hosts
 }
 
@@ -41,7 +42,11 @@ func (b *builder) addGateways() {
 			if service != nil && !b.Owns(service) {
 				service = nil // its ports belong to the nodes of another installation
 			}
-			b.plan.gateways = append(b.plan.gateways, &ourGateway{Gateway: g, ports: map[gateway.PortNumber]port{}, service: service})
+			b.plan.gateways = append(b.plan.gateways, &ourGateway{
+				Gateway: g,
+				ports:   map[gateway.PortNumber]port{},
+				service: service,
+			})
 		}
 	}
 	slices.SortFunc(b.plan.gateways, func(a, o *ourGateway) int { return compareAge(a, o) })
@@ -59,11 +64,18 @@ func (b *builder) addGateways() {
 // unservable returns why a Gateway cannot be served as it is.
 func unservable(g *gateway.Gateway) *problem {
 	if i := g.Spec.Infrastructure; i != nil && i.ParametersRef != nil {
-		return &problem{string(gateway.GatewayReasonInvalidParameters), "spec.infrastructure.parametersRef: there are no parameters"}
+		return &problem{
+			string(gateway.GatewayReasonInvalidParameters),
+			"spec.infrastructure.parametersRef: there are no parameters",
+		}
 	}
 	for i, a := range g.Spec.Addresses {
-		if kind := valueOr(a.Type, gateway.IPAddressType); kind != gateway.IPAddressType && (kind != gateway.HostnameAddressType || a.Value != "") {
-			return &problem{string(gateway.GatewayReasonUnsupportedAddress), fmt.Sprintf("spec.addresses[%d].type: a load balancer can be asked for an IPAddress only", i)}
+		kind := valueOr(a.Type, gateway.IPAddressType)
+		if kind != gateway.IPAddressType && (kind != gateway.HostnameAddressType || a.Value != "") {
+			return &problem{
+				string(gateway.GatewayReasonUnsupportedAddress),
+				fmt.Sprintf("spec.addresses[%d].type: a load balancer can be asked for an IPAddress only", i),
+			}
 		}
 	}
 	return nil

@@ -16,13 +16,20 @@ func grpcRules(rules []gateway.GRPCRouteRule) (all []gateway.HTTPRouteRule) {
 		for _, m := range rule.Matches {
 			match := gateway.HTTPRouteMatch{Path: grpcPath(m.Method)}
 			for _, h := range m.Headers {
-				match.Headers = append(match.Headers, gateway.HTTPHeaderMatch{Type: (*gateway.HeaderMatchType)(h.Type), Name: gateway.HTTPHeaderName(h.Name), Value: h.Value})
+				match.Headers = append(match.Headers, gateway.HTTPHeaderMatch{
+					Type:  (*gateway.HeaderMatchType)(h.Type),
+					Name:  gateway.HTTPHeaderName(h.Name),
+					Value: h.Value,
+				})
 			}
 			r.Matches = append(r.Matches, match)
 		}
 		r.Filters = httpFilters(rule.Filters)
 		for _, backend := range rule.BackendRefs {
-			r.BackendRefs = append(r.BackendRefs, gateway.HTTPBackendRef{BackendRef: backend.BackendRef, Filters: httpFilters(backend.Filters)})
+			r.BackendRefs = append(r.BackendRefs, gateway.HTTPBackendRef{
+				BackendRef: backend.BackendRef,
+				Filters:    httpFilters(backend.Filters),
+			})
 		}
 		all = append(all, r)
 	}
@@ -107,7 +114,11 @@ func onlyGRPC(matches []routetable.Match) []routetable.Match {
 	isContentType := func(h routetable.NameValue) bool { return strings.EqualFold(h.Name, "content-type") }
 	for i := range out {
 		if m := &out[i]; m.Path == "" && m.PathPrefix == "" && !slices.ContainsFunc(m.Headers, isContentType) {
-			m.Headers = append(slices.Clone(m.Headers), routetable.NameValue{Name: "content-type", ValueRegex: "application/grpc.*", IgnoreCase: true})
+			m.Headers = append(slices.Clone(m.Headers), routetable.NameValue{
+				Name:       "content-type",
+				ValueRegex: "application/grpc.*",
+				IgnoreCase: true,
+			})
 		}
 	}
 	return out

@@ -29,5 +29,8 @@ func commonHosts(listener string, route []gateway.Hostname) (common []string) {
 // isWithin reports whether pattern covers all names that host covers.
 func isWithin(host, pattern string) bool {
 	suffix, wild := strings.CutPrefix(pattern, "*")
-	return host == pattern || (wild && strings.HasSuffix(host, suffix) && len(strings.TrimPrefix(host, "*")) >= len(suffix))
+	if host == pattern {
+		return true
+	}
+	return wild && strings.HasSuffix(host, suffix) && len(strings.TrimPrefix(host, "*")) >= len(suffix)
 }

@@ -25,7 +25,7 @@ type listener struct {
 	host     string                   // if empty, all hosts match
 	names    []string                 // further hosts that use its certificates
 	kinds    []gateway.RouteGroupKind // the kinds of routes that may attach
-	conflict *problem                 // with another listener of the Gateway
+	conflict *problem                 // a conflict with another listener of the Gateway
 	refs     *problem                 // a reference that cannot be resolved
 	problem  *problem                 // why it is not served
 	port     string                   // the name of the table's listener for this port
@@ -51,7 +51,10 @@ func (b *builder) listenerSets() map[string][]*gateway.ListenerSet {
 	all := map[string][]*gateway.ListenerSet{}
 	for i := range b.ListenerSets {
 		s := &b.ListenerSets[i]
-		if p := s.Spec.ParentRef; s.DeletionTimestamp == nil && valueOr(p.Kind, "Gateway") == "Gateway" && valueOr(p.Group, gateway.GroupName) == gateway.GroupName {
+		p := s.Spec.ParentRef
+		isGateway := valueOr(p.Kind, "Gateway") == "Gateway" &&
+			valueOr(p.Group, gateway.GroupName) == gateway.GroupName
+		if s.DeletionTimestamp == nil && isGateway {
 			of := string(valueOr(p.Namespace, gateway.Namespace(s.Namespace))) + "/" + string(p.Name)
 			all[of] = append(all[of], s)
 		}
@@ -75,9 +78,13 @@ func (b *builder) addListeners(g *ourGateway, sets []*gateway.ListenerSet) {
 	}
 	for _, s := range sets {
 		set := &listenerSet{ListenerSet: s, gateway: g}
-		g.sets, b.sets[key(s)] = append(g.sets, set), set
+		g.sets = append(g.sets, set)
+		b.sets[key(s)] = set
 		if !b.selects(from, selector, g.Namespace, s.Namespace) {
-			set.refusal = &problem{string(gateway.ListenerSetReasonNotAllowed), "spec.parentRef: allowedListeners of the Gateway does not admit it"}
+			set.refusal = &problem{
+				string(gateway.ListenerSetReasonNotAllowed),
+				"spec.parentRef: allowedListeners of the Gateway does not admit it",
+			}
 			continue
 		}
 		for i := range s.Spec.Listeners {
@@ -94,7 +101,8 @@ func (b *builder) addListener(l *listener) {
 	}
 	b.checkListener(l)
 	l.gateway.listeners = append(l.gateway.listeners, l)
-	if l.mode().routeKinds() == nil { // it takes no port, so a UDP listener leaves its port number to TCP
+	// Such a listener takes no port, so a UDP listener leaves its port number to TCP.
+	if l.mode().routeKinds() == nil {
 		return
 	}
 	at, isUsed := l.gateway.ports[l.Port]
@@ -104,11 +112,18 @@ func (b *builder) addListener(l *listener) {
 	joined, canShare := at.mode.join(l.mode())
 	switch other := at.hosts[withoutStar(l.host)]; {
 	case !canShare:
-		l.conflict = &problem{string(gateway.ListenerReasonProtocolConflict), fmt.Sprintf("protocol: another listener has port %d for %s", l.Port, at.mode)}
+		l.conflict = &problem{
+			string(gateway.ListenerReasonProtocolConflict),
+			fmt.Sprintf("protocol: another listener has port %d for %s", l.Port, at.mode),
+		}
 	case other != nil:
-		l.conflict = &problem{string(gateway.ListenerReasonHostnameConflict), fmt.Sprintf("hostname: another listener has the same at port %d", l.Port)}
+		l.conflict = &problem{
+			string(gateway.ListenerReasonHostnameConflict),
+			fmt.Sprintf("hostname: another listener has the same at port %d", l.Port),
+		}
 	default:
-		at.mode, at.hosts[withoutStar(l.host)] = joined, l
+		at.mode = joined
+		at.hosts[withoutStar(l.host)] = l
 		l.gateway.ports[l.Port] = at
 	}
 }
@@ -155,11 +170,17 @@ func (p port) limitHosts(at *routetable.Listener) {
 func (b *builder) checkListener(l *listener) {
 	kinds := l.mode().routeKinds()
 	if kinds == nil {
-		l.problem = &problem{string(gateway.ListenerReasonUnsupportedProtocol), "protocol: HTTP, HTTPS, TLS and TCP are served"}
+		l.problem = &problem{
+			string(gateway.ListenerReasonUnsupportedProtocol),
+			"protocol: HTTP, HTTPS, TLS and TCP are served",
+		}
 		return
 	}
 	if l.host != "" && !routetable.IsHostPattern(l.host) { // the mesh would refuse the whole port
-		l.problem = &problem{string(gateway.ListenerReasonUnsupportedValue), "hostname: not a valid host name; a label may have 63 characters"}
+		l.problem = &problem{
+			string(gateway.ListenerReasonUnsupportedValue),
+			"hostname: not a valid host name; a label may have 63 characters",
+		}
 		return
 	}
 	group := gateway.Group(gateway.GroupName)
@@ -171,9 +192,14 @@ func (b *builder) checkListener(l *listener) {
 		l.kinds = known
 	} else {
 		for i, k := range l.AllowedRoutes.Kinds {
-			at := slices.IndexFunc(known, func(o gateway.RouteGroupKind) bool { return o.Kind == k.Kind && valueOr(k.Group, group) == group })
+			at := slices.IndexFunc(known, func(o gateway.RouteGroupKind) bool {
+				return o.Kind == k.Kind && valueOr(k.Group, group) == group
+			})
 			if at < 0 {
-				l.refs = &problem{string(gateway.ListenerReasonInvalidRouteKinds), fmt.Sprintf("allowedRoutes.kinds[%d]: expected %s, got %s", i, strings.Join(kinds, " or "), k.Kind)}
+				l.refs = &problem{
+					string(gateway.ListenerReasonInvalidRouteKinds),
+					fmt.Sprintf("allowedRoutes.kinds[%d]: expected %s, got %s", i, strings.Join(kinds, " or "), k.Kind),
+				}
 				continue
 			}
 			l.kinds = append(l.kinds, known[at])
@@ -221,7 +247,9 @@ func (b *builder) selects(from gateway.FromNamespaces, selector *metav1.LabelSel
 		return true
 	case gateway.NamespacesFromSelector:
 		s, err := metav1.LabelSelectorAsSelector(selector)
-		return err == nil && slices.ContainsFunc(b.Namespaces, func(n corev1.Namespace) bool { return n.Name == other && s.Matches(labels.Set(n.Labels)) })
+		return err == nil && slices.ContainsFunc(b.Namespaces, func(n corev1.Namespace) bool {
+			return n.Name == other && s.Matches(labels.Set(n.Labels))
+		})
 	case gateway.NamespacesFromSame:
 		return own == other
 	}

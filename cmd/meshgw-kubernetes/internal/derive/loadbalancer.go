@@ -29,8 +29,10 @@ const (
 // ServiceOptions are the fields of a generated Service that the operator chooses. An empty field gets its default when the
 // Service is created, and the controller does not change it afterwards.
 type ServiceOptions struct {
-	Type                  corev1.ServiceType                  `json:"type,omitempty"`                  // default LoadBalancer
-	ExternalTrafficPolicy corev1.ServiceExternalTrafficPolicy `json:"externalTrafficPolicy,omitempty"` // default Local, which keeps the client's address
+	// Type defaults to LoadBalancer.
+	Type corev1.ServiceType `json:"type,omitempty"`
+	// ExternalTrafficPolicy defaults to Local, which keeps the client's address.
+	ExternalTrafficPolicy corev1.ServiceExternalTrafficPolicy `json:"externalTrafficPolicy,omitempty"`
 	LoadBalancerIP        string                              `json:"loadBalancerIP,omitempty"`
 	Annotations           map[string]string                   `json:"annotations,omitempty"`
 
@@ -41,10 +43,17 @@ type ServiceOptions struct {
 
 // Validate returns the first error. The message begins with the name of the field.
 func (o *ServiceOptions) Validate() error {
-	if !slices.Contains([]corev1.ServiceType{"", corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeNodePort, corev1.ServiceTypeClusterIP}, o.Type) {
+	known := []corev1.ServiceType{
+		"",
+		corev1.ServiceTypeLoadBalancer,
+		corev1.ServiceTypeNodePort,
+		corev1.ServiceTypeClusterIP,
+	}
+	if !slices.Contains(known, o.Type) {
 		return fmt.Errorf("type: expected LoadBalancer, NodePort or ClusterIP, got %q", o.Type)
 	}
-	if p := o.ExternalTrafficPolicy; p != "" && p != corev1.ServiceExternalTrafficPolicyLocal && p != corev1.ServiceExternalTrafficPolicyCluster {
+	p := o.ExternalTrafficPolicy
+	if p != "" && p != corev1.ServiceExternalTrafficPolicyLocal && p != corev1.ServiceExternalTrafficPolicyCluster {
 		return fmt.Errorf("externalTrafficPolicy: expected Local or Cluster, got %q", p)
 	}
 	if _, err := netip.ParseAddr(o.LoadBalancerIP); err != nil && o.LoadBalancerIP != "" {
@@ -139,7 +148,12 @@ func (s Settings) WithHTTP3(ports []corev1.ServicePort, tcp corev1.ServicePort, 
 		return ports
 	}
 	l.HTTP3 = &routetable.ListenerHTTP3{}
-	return append(ports, corev1.ServicePort{Name: tcp.Name + "-udp", Protocol: corev1.ProtocolUDP, Port: tcp.Port, TargetPort: tcp.TargetPort})
+	return append(ports, corev1.ServicePort{
+		Name:       tcp.Name + "-udp",
+		Protocol:   corev1.ProtocolUDP,
+		Port:       tcp.Port,
+		TargetPort: tcp.TargetPort,
+	})
 }
 
 // AddressesOf returns the addresses of a generated Service, which may be nil. Without a load balancer, they are its cluster IPs.
@@ -176,7 +190,12 @@ func HasAll(s, want *corev1.Service) bool {
 	if len(w.LoadBalancerSourceRanges) > 0 && !slices.Equal(is.LoadBalancerSourceRanges, w.LoadBalancerSourceRanges) {
 		return false
 	}
-	return contains(s.Labels, want.Labels) && contains(s.Annotations, want.Annotations) && maps.Equal(is.Selector, w.Selector) &&
-		is.Type == w.Type && is.ExternalName == w.ExternalName && !slices.ContainsFunc(w.Ports, lacksPort) &&
-		is.LoadBalancerIP == cmp.Or(w.LoadBalancerIP, is.LoadBalancerIP) && is.ExternalTrafficPolicy == cmp.Or(w.ExternalTrafficPolicy, is.ExternalTrafficPolicy)
+	return contains(s.Labels, want.Labels) &&
+		contains(s.Annotations, want.Annotations) &&
+		maps.Equal(is.Selector, w.Selector) &&
+		is.Type == w.Type &&
+		is.ExternalName == w.ExternalName &&
+		!slices.ContainsFunc(w.Ports, lacksPort) &&
+		is.LoadBalancerIP == cmp.Or(w.LoadBalancerIP, is.LoadBalancerIP) &&
+		is.ExternalTrafficPolicy == cmp.Or(w.ExternalTrafficPolicy, is.ExternalTrafficPolicy)
 }

@@ -14,11 +14,12 @@ import (
 
 // Settings are what a Plan depends on besides the cluster.
 type Settings struct {
-	Controller  string            // spec.controllerName of our GatewayClasses
-	Region      string            // the region of the nodes in this cluster
-	Namespace   string            // the namespace of the nodes' pods
-	Nodes       map[string]string // the labels of the nodes' pods
-	LocalDomain string            // the cluster's DNS domain; if set, each Gateway also gets a Service in its own namespace
+	Controller string            // spec.controllerName of our GatewayClasses
+	Region     string            // the region of the nodes in this cluster
+	Namespace  string            // the namespace of the nodes' pods
+	Nodes      map[string]string // the labels of the nodes' pods
+	// LocalDomain is the cluster's DNS domain. If it is set, each Gateway also gets a Service in its own namespace.
+	LocalDomain string
 
 	Service ServiceOptions // applies to all generated Services
 
@@ -75,12 +76,14 @@ func (p *Plan) AddRoute(namespace string, r routetable.Route) {
 
 // AddSecret adds a secret that counts against a namespace.
 func (p *Plan) AddSecret(namespace, name, content string) {
-	p.Secrets[name], p.owners["secret/"+name] = content, namespace
+	p.Secrets[name] = content
+	p.owners["secret/"+name] = namespace
 }
 
 // AddSet adds an endpoint set that counts against a namespace.
 func (p *Plan) AddSet(namespace, name string, addresses []string) {
-	p.Sets[name], p.owners["endpoint-set/"+name] = addresses, namespace
+	p.Sets[name] = addresses
+	p.owners["endpoint-set/"+name] = namespace
 }
 
 // builder builds a Plan.
@@ -112,7 +115,8 @@ func From(c *Cluster, s Settings) *Plan {
 		httpHosts:   map[*listener]map[string]bool{},
 		plan:        NewPlan(),
 	}
-	b.plan.controller, b.plan.features = gateway.GatewayController(s.Controller), supportedFeatures(s)
+	b.plan.controller = gateway.GatewayController(s.Controller)
+	b.plan.features = supportedFeatures(s)
 	b.addGateways()
 	b.keepServices()
 	b.addTLSPolicies()
@@ -121,7 +125,9 @@ func From(c *Cluster, s Settings) *Plan {
 	b.isolateListeners()
 	b.addUpstreams()
 	slices.SortFunc(b.plan.Table.Routes, func(a, o routetable.Route) int { return strings.Compare(a.Name, o.Name) })
-	slices.SortFunc(b.plan.Table.Upstreams, func(a, o routetable.Upstream) int { return strings.Compare(a.Name, o.Name) })
+	slices.SortFunc(b.plan.Table.Upstreams, func(a, o routetable.Upstream) int {
+		return strings.Compare(a.Name, o.Name)
+	})
 	return b.plan
 }
 

@@ -26,11 +26,12 @@ type ourPolicy struct {
 	route    routetable.Route
 	limits   []routetable.Limit // the limits that the route refers to by name
 	upstream routetable.Upstream
-	secrets  map[string]string        // the mesh secrets that the route needs
-	problem  *problem                 // why the Policy is not in effect
-	misfit   *problem                 // why the Policy is not in effect for one of its targets
-	gateways map[*ourGateway]bool     // the Gateways whose requests it affects
-	open     map[*ourGateway][]string // the routes that have lost their authentication because of this Policy, or despite it
+	secrets  map[string]string    // the mesh secrets that the route needs
+	problem  *problem             // why the Policy is not in effect
+	misfit   *problem             // why the Policy is not in effect for one of its targets
+	gateways map[*ourGateway]bool // the Gateways whose requests it affects
+	// open has the routes that have lost their authentication because of this Policy, or despite it.
+	open map[*ourGateway][]string
 }
 
 // routePart is the route section of a Policy. Unlike in a route file, limits are defined inline, and Services and Secrets
@@ -93,7 +94,8 @@ func (b *builder) readRoute(p *ourPolicy) *problem {
 		if why := validate(fmt.Sprintf("spec.route.limits[%d]", i), &l); why != nil {
 			return why
 		}
-		p.limits, p.route.Limits = append(p.limits, l), append(p.route.Limits, l.Name)
+		p.limits = append(p.limits, l)
+		p.route.Limits = append(p.route.Limits, l.Name)
 	}
 	for i := range part.Auth {
 		way, why := b.readAuth(p, &part.Auth[i], i)
@@ -104,7 +106,8 @@ func (b *builder) readRoute(p *ourPolicy) *problem {
 	}
 	for i := range p.route.ErrorPages {
 		if p.route.ErrorPages[i].Upstream != "" { // it could name the upstream of another namespace
-			return invalid(fmt.Sprintf("spec.route.error_pages[%d].upstream", i), errors.New("a Policy can only have pages with a body"))
+			field := fmt.Sprintf("spec.route.error_pages[%d].upstream", i)
+			return invalid(field, errors.New("a Policy can only have pages with a body"))
 		}
 	}
 	checked := p.route
@@ -115,7 +118,8 @@ func (b *builder) readRoute(p *ourPolicy) *problem {
 // readAuth resolves the Secret or Service that an authentication method needs.
 func (b *builder) readAuth(p *ourPolicy, part *authPart, index int) (out routetable.Auth, why *problem) {
 	switch out = part.Auth; {
-	case out.JWT != nil && !strings.HasPrefix(out.JWT.JWKS, "https://"): // a Policy must not name a file on the nodes either
+	// A Policy must not name a file on the nodes either.
+	case out.JWT != nil && !strings.HasPrefix(out.JWT.JWKS, "https://"):
 		why = invalid("jwt.jwks", errors.New("expected an https:// URL"))
 	case part.Basic != nil:
 		out.Basic, why = b.readUsers(p, part.Basic.Secret, index)
@@ -185,7 +189,8 @@ func (b *builder) readUsers(p *ourPolicy, ref objectRef, index int) (*routetable
 	if _, err := auth.ParsePasswords(secret.Data[usersKey]); err != nil {
 		return nil, invalid(field, fmt.Errorf("the Secret %s: %w", name, err))
 	}
-	users := TableName(b.Region, "_policy", p.Namespace, p.Name, strconv.Itoa(index), "users") // other secrets have their namespace in place of _policy
+	// Other secrets have their namespace in place of _policy.
+	users := TableName(b.Region, "_policy", p.Namespace, p.Name, strconv.Itoa(index), "users")
 	p.secrets[users] = string(secret.Data[usersKey])
 	return &routetable.Basic{File: "secret:" + users}, nil
 }
@@ -208,7 +213,10 @@ func (b *builder) serviceURL(p *ourPolicy, ref objectRef, path string) (string, 
 func (b *builder) permitted(p *ourPolicy, kind, field string, ref objectRef) (name string, why *problem) {
 	namespace := cmp.Or(ref.Namespace, p.Namespace)
 	if !b.mayRefer(policy.Kind, p.Namespace, kind, namespace, ref.Name) {
-		return "", &problem{string(gateway.RouteReasonRefNotPermitted), fmt.Sprintf("%s: no ReferenceGrant in %s lets a Policy of %s use its %ss", field, namespace, p.Namespace, kind)}
+		return "", &problem{
+			string(gateway.RouteReasonRefNotPermitted),
+			fmt.Sprintf("%s: no ReferenceGrant in %s lets a Policy of %s use its %ss", field, namespace, p.Namespace, kind),
+		}
 	}
 	return namespace + "/" + ref.Name, nil
 }
@@ -240,7 +248,10 @@ func validate(field string, o routetable.Object) *problem {
 	if len(problems) == 0 {
 		return nil
 	}
-	return &problem{string(gateway.PolicyReasonInvalid), strings.TrimSuffix(field+"."+problems[0].Path, ".") + ": " + problems[0].Message}
+	return &problem{
+		string(gateway.PolicyReasonInvalid),
+		strings.TrimSuffix(field+"."+problems[0].Path, ".") + ": " + problems[0].Message,
+	}
 }
 
 // applyTo applies the policy's settings to a route. The route's own settings take precedence. If the policy is invalid, all

@@ -55,11 +55,13 @@ func newRoute(o client.Object, kind string, spec gateway.CommonRouteSpec, hosts 
 func (b *builder) addRoutes() {
 	for i := range b.HTTPRoutes {
 		r := &b.HTTPRoutes[i]
-		b.addRoute(newRoute(r, "HTTPRoute", r.Spec.CommonRouteSpec, r.Spec.Hostnames, r.Spec.Rules, &r.Status.RouteStatus))
+		spec := &r.Spec
+		b.addRoute(newRoute(r, "HTTPRoute", spec.CommonRouteSpec, spec.Hostnames, spec.Rules, &r.Status.RouteStatus))
 	}
 	for i := range b.GRPCRoutes {
 		r := &b.GRPCRoutes[i]
-		b.addRoute(newRoute(r, "GRPCRoute", r.Spec.CommonRouteSpec, r.Spec.Hostnames, grpcRules(r.Spec.Rules), &r.Status.RouteStatus))
+		rules := grpcRules(r.Spec.Rules)
+		b.addRoute(newRoute(r, "GRPCRoute", r.Spec.CommonRouteSpec, r.Spec.Hostnames, rules, &r.Status.RouteStatus))
 	}
 	b.addTCPRoutes()
 }
@@ -72,12 +74,15 @@ func (b *builder) addRoute(r *route) {
 			r.attachments = append(r.attachments, attachment{parent, g, b.attach(r, parent, listeners, hosts)})
 		}
 	}
-	wasOurs := slices.ContainsFunc(r.status.Parents, func(p gateway.RouteParentStatus) bool { return p.ControllerName == b.plan.controller })
+	wasOurs := slices.ContainsFunc(r.status.Parents, func(p gateway.RouteParentStatus) bool {
+		return p.ControllerName == b.plan.controller
+	})
 	if len(r.attachments) == 0 && !wasOurs {
 		return
 	}
 	b.plan.routes = append(b.plan.routes, r)
-	b.policyFor(target{kind: r.kind, object: key(r)}, r, r.gateways()...) // its Policy gets a status even if no listener is served
+	// The route's Policy gets a status even if no listener is served.
+	b.policyFor(target{kind: r.kind, object: key(r)}, r, r.gateways()...)
 	if r.kind == "HTTPRoute" {
 		b.recordHTTPHosts(hosts)
 	}
@@ -116,17 +121,25 @@ func (b *builder) attach(r *route, parent gateway.ParentReference, listeners []*
 	refusal = &problem{string(gateway.RouteReasonNoMatchingParent), "parentRefs: no listener has this name and port"}
 	isAttached := false
 	for _, l := range listeners {
-		if (parent.SectionName != nil && *parent.SectionName != l.Name) || (parent.Port != nil && *parent.Port != l.Port) {
+		hasOtherName := parent.SectionName != nil && *parent.SectionName != l.Name
+		hasOtherPort := parent.Port != nil && *parent.Port != l.Port
+		if hasOtherName || hasOtherPort {
 			continue
 		}
 		common := commonHosts(l.host, r.hosts)
 		switch {
 		case !b.admits(l, r):
 			if refusal.reason == string(gateway.RouteReasonNoMatchingParent) {
-				refusal = &problem{string(gateway.RouteReasonNotAllowedByListeners), "parentRefs: allowedRoutes of the listener does not admit it"}
+				refusal = &problem{
+					string(gateway.RouteReasonNotAllowedByListeners),
+					"parentRefs: allowedRoutes of the listener does not admit it",
+				}
 			}
 		case len(common) == 0:
-			refusal = &problem{string(gateway.RouteReasonNoMatchingListenerHostname), "hostnames: the listener serves none of them"}
+			refusal = &problem{
+				string(gateway.RouteReasonNoMatchingListenerHostname),
+				"hostnames: the listener serves none of them",
+			}
 		default:
 			isAttached = true
 			l.attached++
@@ -162,7 +175,10 @@ func (b *builder) isolateListeners() {
 			if l.isServed() && l.host != "" && !isTaken[place{l.port, l.host}] {
 				none := routetable.Route{TLS: "off", Respond: &routetable.Respond{Status: 404}}
 				if !l.mode().isHTTP() {
-					none = routetable.Route{TLS: l.mode().routeTLS(), Split: []routetable.Split{{Upstream: b.closedUpstream(), Weight: 1}}}
+					none = routetable.Route{
+						TLS:   l.mode().routeTLS(),
+						Split: []routetable.Split{{Upstream: b.closedUpstream(), Weight: 1}},
+					}
 				}
 				none.Name = TableName(l.port, "none", strings.Replace(l.host, "*", "any", 1))
 				none.Hosts = []string{l.host}
@@ -176,6 +192,9 @@ func (b *builder) isolateListeners() {
 // matchesAll reports whether r matches every request for its hosts.
 func matchesAll(r *routetable.Route) bool {
 	return len(r.Match) == 0 || slices.ContainsFunc(r.Match, func(m routetable.Match) bool {
-		return m.PathPrefix == "/" && m.Methods == nil && m.Headers == nil && m.Query == nil
+		return m.PathPrefix == "/" &&
+			m.Methods == nil &&
+			m.Headers == nil &&
+			m.Query == nil
 	})
 }

@@ -40,12 +40,21 @@ func (b *builder) addRule(r *route, index int, byListener map[*listener][]string
 		}
 		out.Match = append(out.Match, m)
 	}
-	rule.unsupported = cmp.Or(b.addBackends(r, rule, &out, modeHTTP), b.addFilters(r, rule, &out), addRetries(rule, &out))
+	rule.unsupported = cmp.Or(
+		b.addBackends(r, rule, &out, modeHTTP),
+		b.addFilters(r, rule, &out),
+		addRetries(rule, &out),
+	)
 	switch {
 	case rule.unsupported != nil: // the unsupported part may be what protects a backend
 		out = Failing(&out)
 	case out.Split == nil: // no request is forwarded
-		if out.Redirect != nil && (out.Mirrors != nil || out.RequestHeaders != nil || rule.Timeouts != nil || rule.Retry != nil || rule.SessionPersistence != nil) {
+		setsForwarding := out.Mirrors != nil ||
+			out.RequestHeaders != nil ||
+			rule.Timeouts != nil ||
+			rule.Retry != nil ||
+			rule.SessionPersistence != nil
+		if out.Redirect != nil && setsForwarding {
 			r.ignore("rules[%d]: the rule redirects, so mirrors, request headers, timeouts, retry and sessionPersistence have no effect", index)
 		}
 		out.Rewrite = nil
@@ -87,9 +96,12 @@ type place struct {
 // placesOf groups the listeners of a route into as few places as possible.
 func (b *builder) placesOf(r *route, byListener map[*listener][]string) (all []*place) {
 	var byPort []*place
-	inOrder := func(l, o *listener) int { return cmp.Or(cmp.Compare(l.port, o.port), cmp.Compare(l.host, o.host)) }
+	inOrder := func(l, o *listener) int {
+		return cmp.Or(cmp.Compare(l.port, o.port), cmp.Compare(l.host, o.host))
+	}
 	for _, l := range slices.SortedFunc(maps.Keys(byListener), inOrder) {
-		t := treatment{b.policiesAt(r, l), l.gateway.clientCert, r.kind == "GRPCRoute" && b.hasHTTPRoute(l, byListener[l])}
+		sharesHosts := r.kind == "GRPCRoute" && b.hasHTTPRoute(l, byListener[l])
+		t := treatment{b.policiesAt(r, l), l.gateway.clientCert, sharesHosts}
 		i := slices.IndexFunc(byPort, func(p *place) bool { return p.treatment == t && p.listeners[0] == l.port })
 		if i < 0 {
 			i = len(byPort)
@@ -99,7 +111,8 @@ func (b *builder) placesOf(r *route, byListener map[*listener][]string) (all []*
 	}
 	for _, p := range byPort {
 		slices.Sort(p.hosts)
-		if i := slices.IndexFunc(all, func(o *place) bool { return o.treatment == p.treatment && slices.Equal(o.hosts, p.hosts) }); i >= 0 {
+		isAlike := func(o *place) bool { return o.treatment == p.treatment && slices.Equal(o.hosts, p.hosts) }
+		if i := slices.IndexFunc(all, isAlike); i >= 0 {
 			all[i].listeners = append(all[i].listeners, p.listeners...)
 		} else {
 			all = append(all, p)
@@ -111,7 +124,8 @@ func (b *builder) placesOf(r *route, byListener map[*listener][]string) (all []*
 
 // withClientCert returns a copy of a route whose upstreams present a client certificate to their endpoints.
 func (b *builder) withClientCert(r routetable.Route, c *clientCert, rule *rule) routetable.Route {
-	r.Split, r.Mirrors = slices.Clone(r.Split), slices.Clone(r.Mirrors)
+	r.Split = slices.Clone(r.Split)
+	r.Mirrors = slices.Clone(r.Mirrors)
 	for i := range r.Split {
 		r.Split[i].Upstream = b.presenting(r.Split[i].Upstream, c)
 	}
@@ -130,7 +144,8 @@ func (b *builder) routeName(r *route, rule, place int) string {
 		end += fmt.Sprintf("-%d", place)
 	}
 	kind := strings.ToLower(strings.TrimSuffix(r.kind, "Route"))
-	return shorten(strings.Join([]string{b.Region, kind, r.GetNamespace(), r.GetName()}, "."), routetable.MaxName-len(end)) + end
+	name := strings.Join([]string{b.Region, kind, r.GetNamespace(), r.GetName()}, ".")
+	return shorten(name, routetable.MaxName-len(end)) + end
 }
 
 func match(m *gateway.HTTPRouteMatch) (out routetable.Match, p *problem) {
@@ -197,7 +212,8 @@ func (b *builder) addBackends(r *route, rule *rule, out *routetable.Route, m mod
 			continue
 		}
 		rule.needs = append(rule.needs, b.backends[share.Upstream].needs()...)
-		share.KeepSessions = share.Weight == 0 && rule.SessionPersistence != nil // sessions take precedence over weights
+		// Sessions take precedence over weights.
+		share.KeepSessions = share.Weight == 0 && rule.SessionPersistence != nil
 		if share.Weight > 0 || share.KeepSessions {
 			b.addShare(out, share)
 		}
@@ -216,14 +232,18 @@ func (b *builder) addBackends(r *route, rule *rule, out *routetable.Route, m mod
 func (b *builder) addShare(out *routetable.Route, share routetable.Split) {
 	for i := range out.Split {
 		s := &out.Split[i]
-		if s.Upstream == share.Upstream && reflect.DeepEqual(s.RequestHeaders, share.RequestHeaders) && reflect.DeepEqual(s.ResponseHeaders, share.ResponseHeaders) {
+		if s.Upstream == share.Upstream &&
+			reflect.DeepEqual(s.RequestHeaders, share.RequestHeaders) &&
+			reflect.DeepEqual(s.ResponseHeaders, share.ResponseHeaders) {
 			s.Weight += share.Weight
 			return
 		}
 	}
-	if slices.ContainsFunc(out.Split, func(s routetable.Split) bool { return s.Upstream == share.Upstream }) { // with other headers
+	hasUpstream := func(s routetable.Split) bool { return s.Upstream == share.Upstream }
+	if slices.ContainsFunc(out.Split, hasUpstream) { // the split has this upstream with other headers
 		again := TableName(share.Upstream, strconv.Itoa(len(out.Split)))
-		b.backends[again], share.Upstream = b.backends[share.Upstream], again
+		b.backends[again] = b.backends[share.Upstream]
+		share.Upstream = again
 	}
 	out.Split = append(out.Split, share)
 }

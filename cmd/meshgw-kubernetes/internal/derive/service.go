@@ -24,7 +24,9 @@ const (
 // Services, because a cloud gives a new load balancer another address.
 func (p *Plan) Keeps(s *corev1.Service) bool {
 	of := s.Annotations[gatewayOfKey]
-	isRenamed := s.Spec.Type == corev1.ServiceTypeExternalName && slices.ContainsFunc(p.Services, func(o corev1.Service) bool { return o.Annotations[gatewayOfKey] == of })
+	isRenamed := s.Spec.Type == corev1.ServiceTypeExternalName && slices.ContainsFunc(p.Services, func(o corev1.Service) bool {
+		return o.Annotations[gatewayOfKey] == of
+	})
 	return p.kept[of] && !isRenamed
 }
 
@@ -63,7 +65,12 @@ func (b *builder) openPorts(g *ourGateway, used map[int32]bool) {
 	var ports []corev1.ServicePort
 	addPort := func(port gateway.PortNumber, target int32) {
 		if !slices.ContainsFunc(ports, func(p corev1.ServicePort) bool { return p.Port == port }) {
-			ports = append(ports, corev1.ServicePort{Name: fmt.Sprintf("port-%d", port), Protocol: corev1.ProtocolTCP, Port: port, TargetPort: intstr.FromInt32(target)})
+			ports = append(ports, corev1.ServicePort{
+				Name:       fmt.Sprintf("port-%d", port),
+				Protocol:   corev1.ProtocolTCP,
+				Port:       port,
+				TargetPort: intstr.FromInt32(target),
+			})
 		}
 	}
 	opened := map[gateway.PortNumber]int{} // index in Table.Listeners
@@ -98,7 +105,8 @@ func (b *builder) openPorts(g *ourGateway, used map[int32]bool) {
 			b.addCertificates(l, &b.plan.Table.Listeners[i])
 		}
 		if l.host != "" {
-			l.needs = append(l.needs, b.plan.AddClaim(l.port, Claim{Namespace: l.of.GetNamespace(), Host: l.host, Others: l.names}))
+			claim := Claim{Namespace: l.of.GetNamespace(), Host: l.host, Others: l.names}
+			l.needs = append(l.needs, b.plan.AddClaim(l.port, claim))
 		}
 	}
 	for at, i := range opened {
@@ -121,8 +129,10 @@ func (b *builder) openPorts(g *ourGateway, used map[int32]bool) {
 
 // serviceOf returns the load balancer of a Gateway.
 func (b *builder) serviceOf(g *ourGateway, ports []corev1.ServicePort) corev1.Service {
-	s := b.LoadBalancer(serviceName(g.Namespace, g.Name), ports, ServiceOptions{LoadBalancerIP: wantedAddress(g.Gateway)}, g.service)
-	if i := g.Spec.Infrastructure; i != nil { // such as a cloud provider's settings for the load balancer
+	options := ServiceOptions{LoadBalancerIP: wantedAddress(g.Gateway)}
+	s := b.LoadBalancer(serviceName(g.Namespace, g.Name), ports, options, g.service)
+	// The infrastructure may hold a cloud provider's settings for the load balancer.
+	if i := g.Spec.Infrastructure; i != nil {
 		for name, value := range i.Labels {
 			s.Labels[string(name)] = string(value)
 		}
@@ -144,16 +154,22 @@ func (b *builder) localService(g *ourGateway, balancer *corev1.Service) corev1.S
 	s := corev1.Service{
 		TypeMeta: balancer.TypeMeta,
 		ObjectMeta: metav1.ObjectMeta{
-			Name:            g.Name + "-" + string(g.Spec.GatewayClassName),
-			Namespace:       g.Namespace,
-			Labels:          balancer.Labels,
-			Annotations:     balancer.Annotations,
-			OwnerReferences: []metav1.OwnerReference{{APIVersion: gateway.GroupVersion.String(), Kind: "Gateway", Name: g.Name, UID: g.UID}},
+			Name:        g.Name + "-" + string(g.Spec.GatewayClassName),
+			Namespace:   g.Namespace,
+			Labels:      balancer.Labels,
+			Annotations: balancer.Annotations,
+			OwnerReferences: []metav1.OwnerReference{{
+				APIVersion: gateway.GroupVersion.String(),
+				Kind:       "Gateway",
+				Name:       g.Name,
+				UID:        g.UID,
+			}},
 		},
 		Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: balancer.Name + "." + b.Namespace + ".svc." + b.LocalDomain},
 	}
 	other := b.services[key(&s)]
-	if len(validation.IsDNS1035Label(s.Name)) > 0 || (other != nil && (!b.Owns(other) || other.Annotations[gatewayOfKey] != key(g))) {
+	isTaken := other != nil && (!b.Owns(other) || other.Annotations[gatewayOfKey] != key(g))
+	if len(validation.IsDNS1035Label(s.Name)) > 0 || isTaken {
 		s.Name = balancer.Name
 	}
 	return s
@@ -172,7 +188,8 @@ func (p *Plan) TargetOf(service *corev1.Service, port gateway.PortNumber, used m
 			target++
 		}
 	}
-	used[target], p.targets[target] = true, true
+	used[target] = true
+	p.targets[target] = true
 	return target
 }
 

@@ -23,7 +23,8 @@ func (b *builder) addSessions(r *route, index int, out *routetable.Route) {
 		if s := &out.Split[i]; s.Upstream != "" {
 			to := b.backends[s.Upstream]
 			to.sticky = sticky
-			s.Upstream = TableName(s.Upstream, "session", hash(fmt.Sprintf("%q %q %d", sticky.Cookie, sticky.Path, sticky.MaxAge))[:8])
+			settings := fmt.Sprintf("%q %q %d", sticky.Cookie, sticky.Path, sticky.MaxAge)
+			s.Upstream = TableName(s.Upstream, "session", hash(settings)[:8])
 			b.backends[s.Upstream] = to
 		}
 	}
@@ -38,7 +39,8 @@ func stickyCookie(r *route, field string, wanted *gateway.SessionPersistence, ma
 	}
 	sticky := &routetable.Sticky{Cookie: valueOr(wanted.SessionName, "")}
 	if sticky.Cookie != "" && len(matches) == 1 && !strings.HasPrefix(strings.ToLower(sticky.Cookie), "__host-") {
-		sticky.Path = strings.TrimSuffix(matches[0].PathPrefix+matches[0].Path, "/") // other rules of the host may use the same name
+		// Other rules of the host may use the same name.
+		sticky.Path = strings.TrimSuffix(matches[0].PathPrefix+matches[0].Path, "/")
 	}
 	isPermanent := wanted.CookieConfig != nil && valueOr(wanted.CookieConfig.LifetimeType, "") == gateway.PermanentCookieLifetimeType
 	switch timeout := duration(wanted.AbsoluteTimeout); {

@@ -56,7 +56,14 @@ func (p *Plan) Statuses(a Answer) (changed []client.Object) {
 		}
 	}
 	for _, policy := range p.policies {
-		verdict := ancestry{policy.Generation, policy.Status.Ancestors, policy.gateways, cmp.Or(policy.problem, policy.misfit), nil, policy.open}
+		verdict := ancestry{
+			policy.Generation,
+			policy.Status.Ancestors,
+			policy.gateways,
+			cmp.Or(policy.problem, policy.misfit),
+			nil,
+			policy.open,
+		}
 		if next := verdict.statuses(p.controller); !reflect.DeepEqual(next, policy.Status.Ancestors) {
 			o := policy.DeepCopy()
 			o.Status.Ancestors = next
@@ -64,7 +71,14 @@ func (p *Plan) Statuses(a Answer) (changed []client.Object) {
 		}
 	}
 	for _, policy := range p.tlsPolicies {
-		verdict := ancestry{policy.Generation, policy.Status.Ancestors, policy.gateways, policy.problem, cmp.Or(policy.refs, new(problem)), nil}
+		verdict := ancestry{
+			policy.Generation,
+			policy.Status.Ancestors,
+			policy.gateways,
+			policy.problem,
+			cmp.Or(policy.refs, new(problem)),
+			nil,
+		}
 		if verdict.problem == nil && policy.ca != "" {
 			verdict.problem = a.refusal([]string{"secret/" + policy.ca})
 		}
@@ -100,7 +114,10 @@ func (p *Plan) Statuses(a Answer) (changed []client.Object) {
 func classStatus(class *gateway.GatewayClass, features []gateway.SupportedFeature) gateway.GatewayClassStatus {
 	var refusal *problem
 	if class.Spec.ParametersRef != nil {
-		refusal = &problem{string(gateway.GatewayClassReasonInvalidParameters), "spec.parametersRef: there are no parameters"}
+		refusal = &problem{
+			string(gateway.GatewayClassReasonInvalidParameters),
+			"spec.parametersRef: there are no parameters",
+		}
 	}
 	next := gateway.GatewayClassStatus{Conditions: slices.Clone(class.Status.Conditions), SupportedFeatures: features}
 	setVerdict(&next.Conditions, class.Generation, "Accepted", string(gateway.GatewayClassReasonAccepted), refusal)
@@ -110,7 +127,9 @@ func classStatus(class *gateway.GatewayClass, features []gateway.SupportedFeatur
 // status returns the status of a Gateway, whose addresses are those of its Service.
 func (g *ourGateway) status(a *Answer) gateway.GatewayStatus {
 	next := g.Status
-	next.Conditions, next.Listeners, next.Addresses = slices.Clone(next.Conditions), nil, addressesOf(g.service)
+	next.Conditions = slices.Clone(next.Conditions)
+	next.Listeners = nil
+	next.Addresses = addressesOf(g.service)
 	own := g.listeners[:len(g.Spec.Listeners)]
 	for _, l := range own {
 		next.Listeners = append(next.Listeners, gateway.ListenerStatus(l.status(g.Status.Listeners, a)))
@@ -154,7 +173,10 @@ func (g *ourGateway) addOptionalStatus(next *gateway.GatewayStatus) {
 	})
 	kind := string(gateway.GatewayConditionInsecureFrontendValidationMode)
 	if isInsecure {
-		setCondition(&next.Conditions, g.Generation, kind, true, problem{string(gateway.GatewayReasonConfigurationChanged), "clients without a valid certificate are served"})
+		setCondition(&next.Conditions, g.Generation, kind, true, problem{
+			string(gateway.GatewayReasonConfigurationChanged),
+			"clients without a valid certificate are served",
+		})
 	} else {
 		meta.RemoveStatusCondition(&next.Conditions, kind)
 	}
@@ -174,8 +196,12 @@ func (g *ourGateway) addOptionalStatus(next *gateway.GatewayStatus) {
 func (g *ourGateway) lacksAddress(has []gateway.GatewayStatusAddress) *problem {
 	service := "Service " + serviceName(g.Namespace, g.Name)
 	for i, a := range g.Spec.Addresses {
-		if a.Value != "" && !slices.ContainsFunc(has, func(o gateway.GatewayStatusAddress) bool { return o.Value == a.Value }) {
-			return &problem{string(gateway.GatewayReasonAddressNotUsable), fmt.Sprintf("spec.addresses[%d]: %s has not got %s from its load balancer", i, service, a.Value)}
+		isWanted := func(o gateway.GatewayStatusAddress) bool { return o.Value == a.Value }
+		if a.Value != "" && !slices.ContainsFunc(has, isWanted) {
+			return &problem{
+				string(gateway.GatewayReasonAddressNotUsable),
+				fmt.Sprintf("spec.addresses[%d]: %s has not got %s from its load balancer", i, service, a.Value),
+			}
 		}
 	}
 	if len(has) == 0 {
@@ -212,7 +238,11 @@ func (s *listenerSet) status(a *Answer, of *gateway.GatewayStatus) gateway.Liste
 	reason := string(gateway.ListenerSetReasonAccepted)
 	served, isListening, refusal := summary(s.listeners, a)
 	if s.gateway.problem != nil {
-		why = cmp.Or(why, &problem{string(gateway.ListenerSetReasonParentNotAccepted), "spec.parentRef: the Gateway is not accepted"})
+		refusal := &problem{
+			string(gateway.ListenerSetReasonParentNotAccepted),
+			"spec.parentRef: the Gateway is not accepted",
+		}
+		why = cmp.Or(why, refusal)
 	}
 	if served < len(s.listeners) {
 		reason = string(gateway.ListenerSetReasonListenersNotValid)
@@ -240,14 +270,19 @@ type ancestry struct {
 	old        []gateway.PolicyAncestorStatus
 	gateways   map[*ourGateway]bool
 	problem    *problem
-	refs       *problem                 // nil if the policy has no references; an empty reason means that all are resolved
-	open       map[*ourGateway][]string // see ourPolicy
+	// refs is nil if the policy has no references. An empty reason means that all are resolved.
+	refs *problem
+	open map[*ourGateway][]string // see ourPolicy
 }
 
 // statuses returns the status entries. It keeps the entries of other controllers.
 func (p ancestry) statuses(us gateway.GatewayController) []gateway.PolicyAncestorStatus {
-	next := slices.DeleteFunc(slices.Clone(p.old), func(o gateway.PolicyAncestorStatus) bool { return o.ControllerName == us })
-	users := slices.SortedFunc(maps.Keys(p.gateways), func(g, o *ourGateway) int { return strings.Compare(key(g), key(o)) })
+	next := slices.DeleteFunc(slices.Clone(p.old), func(o gateway.PolicyAncestorStatus) bool {
+		return o.ControllerName == us
+	})
+	users := slices.SortedFunc(maps.Keys(p.gateways), func(g, o *ourGateway) int {
+		return strings.Compare(key(g), key(o))
+	})
 	for _, g := range users {
 		if len(next) == maxAncestors {
 			break
@@ -357,9 +392,11 @@ func (r *route) parentStatuses(us gateway.GatewayController, a *Answer) []gatewa
 		setVerdict(&status.Conditions, r.GetGeneration(), "ResolvedRefs", string(gateway.RouteReasonResolvedRefs), unresolved)
 		r.setWarnings(&status.Conditions, to.gateway)
 		if refusal == nil && len(dropped) > 0 {
-			setCondition(&status.Conditions, r.GetGeneration(), "PartiallyInvalid", true, *unsupported("Dropped Rule: " + strings.Join(dropped, "; ")))
+			why := unsupported("Dropped Rule: " + strings.Join(dropped, "; "))
+			setCondition(&status.Conditions, r.GetGeneration(), "PartiallyInvalid", true, *why)
 		} else {
-			meta.RemoveStatusCondition(&status.Conditions, "PartiallyInvalid") // this condition must be absent rather than False
+			// This condition must be absent rather than False.
+			meta.RemoveStatusCondition(&status.Conditions, "PartiallyInvalid")
 		}
 		next = append(next, status)
 	}
@@ -376,5 +413,11 @@ func setCondition(all *[]metav1.Condition, generation int64, kind string, holds 
 	if holds {
 		status = metav1.ConditionTrue
 	}
-	meta.SetStatusCondition(all, metav1.Condition{Type: kind, Status: status, Reason: why.reason, Message: why.message, ObservedGeneration: generation})
+	meta.SetStatusCondition(all, metav1.Condition{
+		Type:               kind,
+		Status:             status,
+		Reason:             why.reason,
+		Message:            why.message,
+		ObservedGeneration: generation,
+	})
 }

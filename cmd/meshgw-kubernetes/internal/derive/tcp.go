@@ -61,7 +61,9 @@ func (b *builder) addTCPRule(r *route, index int, hosts map[*listener][]string) 
 	if len(hosts) == 0 {
 		b.tcpSplit(r, rule, modeTCP) // the status still reports the references
 	}
-	inOrder := func(l, o *listener) int { return cmp.Or(cmp.Compare(l.port, o.port), cmp.Compare(l.host, o.host)) }
+	inOrder := func(l, o *listener) int {
+		return cmp.Or(cmp.Compare(l.port, o.port), cmp.Compare(l.host, o.host))
+	}
 	for i, l := range slices.SortedFunc(maps.Keys(hosts), inOrder) {
 		out := routetable.Route{
 			Name:      b.routeName(r, index, i),

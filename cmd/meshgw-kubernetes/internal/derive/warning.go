@@ -12,9 +12,9 @@ import (
 // The types of our own conditions. They are False while there is a warning, and absent otherwise. A route with a warning
 // stays Accepted, because programs such as external-dns withdraw the hosts of a route that is not accepted.
 const (
-	policyApplied = "meshgw.github.io/PolicyApplied" // of routes
-	fieldsApplied = "meshgw.github.io/FieldsApplied" // of routes
-	authApplied   = "meshgw.github.io/AuthApplied"   // of Policies
+	policyApplied = "meshgw.github.io/PolicyApplied" // a condition of routes
+	fieldsApplied = "meshgw.github.io/FieldsApplied" // a condition of routes
+	authApplied   = "meshgw.github.io/AuthApplied"   // a condition of Policies
 )
 
 // warning says that a route is not served as its fields or its Policies ask.

@@ -25,10 +25,10 @@ type fateKind int
 const (
 	unknown fateKind = iota
 	translated
-	needless    // it has no effect, and responses are the same
+	needless    // the annotation has no effect, and responses are the same
 	nodeSetting // a setting of the nodes replaces it
-	told        // it has no effect, and some responses differ
-	guards      // it has no effect, and may control access
+	told        // the annotation has no effect, and some responses differ
+	guards      // the annotation has no effect, and may control access
 )
 
 const noFirewall = "the gateway has no web application firewall; without a snippet that turns it on, ModSecurity only logs"
@@ -54,27 +54,41 @@ func isOff(value string) bool { return slices.Contains([]string{"", "false", "of
 // fateOf returns how an annotation is handled. A translated annotation may still get a note because of its value.
 func fateOf(annotation, value string) fate {
 	switch annotation {
-	case "affinity", "session-cookie-name", "session-cookie-expires", "session-cookie-max-age", "session-cookie-samesite", "session-cookie-path", "session-cookie-domain",
+	case "affinity", "session-cookie-name", "session-cookie-expires", "session-cookie-max-age",
+		"session-cookie-samesite", "session-cookie-path", "session-cookie-domain",
 		"allowlist-source-range", "whitelist-source-range", "denylist-source-range", "satisfy",
 		"app-root", "rewrite-target", "use-regex", "x-forwarded-prefix", "upstream-vhost", "server-alias",
-		"auth-realm", "auth-secret", "auth-secret-type", "auth-type", "auth-tls-secret", "auth-tls-verify-client", "auth-tls-pass-certificate-to-upstream",
-		"auth-method", "auth-request-redirect", "auth-response-headers", "auth-signin", "auth-signin-redirect-param", "auth-snippet", "auth-url", "enable-global-auth",
-		"backend-protocol", "proxy-ssl-name", "proxy-ssl-secret", "proxy-ssl-verify", "service-upstream", "ssl-passthrough",
-		"canary", "canary-by-cookie", "canary-by-header", "canary-by-header-pattern", "canary-by-header-value", "canary-weight", "canary-weight-total",
-		"configuration-snippet", "server-snippet", "custom-headers", "custom-http-errors", "default-backend", "disable-proxy-intercept-errors",
-		"cors-allow-credentials", "cors-allow-headers", "cors-allow-methods", "cors-allow-origin", "cors-expose-headers", "cors-max-age", "enable-cors",
-		"force-ssl-redirect", "ssl-redirect", "from-to-www-redirect", "permanent-redirect", "permanent-redirect-code", "temporal-redirect", "temporal-redirect-code",
-		"limit-burst-multiplier", "limit-connections", "limit-rpm", "limit-rps", "load-balance", "upstream-hash-by", "mirror-target",
-		"proxy-body-size", "proxy-request-buffering", "proxy-connect-timeout", "proxy-read-timeout", "proxy-send-timeout",
+		"auth-realm", "auth-secret", "auth-secret-type", "auth-type", "auth-tls-secret",
+		"auth-tls-verify-client", "auth-tls-pass-certificate-to-upstream",
+		"auth-method", "auth-request-redirect", "auth-response-headers", "auth-signin",
+		"auth-signin-redirect-param", "auth-snippet", "auth-url", "enable-global-auth",
+		"backend-protocol", "proxy-ssl-name", "proxy-ssl-secret",
+		"proxy-ssl-verify", "service-upstream", "ssl-passthrough",
+		"canary", "canary-by-cookie", "canary-by-header", "canary-by-header-pattern",
+		"canary-by-header-value", "canary-weight", "canary-weight-total",
+		"configuration-snippet", "server-snippet", "custom-headers",
+		"custom-http-errors", "default-backend", "disable-proxy-intercept-errors",
+		"cors-allow-credentials", "cors-allow-headers", "cors-allow-methods",
+		"cors-allow-origin", "cors-expose-headers", "cors-max-age", "enable-cors",
+		"force-ssl-redirect", "ssl-redirect", "from-to-www-redirect", "permanent-redirect",
+		"permanent-redirect-code", "temporal-redirect", "temporal-redirect-code",
+		"limit-burst-multiplier", "limit-connections", "limit-rpm",
+		"limit-rps", "load-balance", "upstream-hash-by", "mirror-target",
+		"proxy-body-size", "proxy-request-buffering", "proxy-connect-timeout",
+		"proxy-read-timeout", "proxy-send-timeout",
 		"proxy-next-upstream", "proxy-next-upstream-timeout", "proxy-next-upstream-tries":
 		return fate{kind: translated}
 	case "affinity-mode", "session-cookie-change-on-failure", "auth-always-set-cookie",
-		"auth-cache-duration", "auth-cache-key", "auth-keepalive", "auth-keepalive-requests", "auth-keepalive-share-vars", "auth-keepalive-timeout",
-		"client-body-buffer-size", "enable-access-log", "enable-rewrite-log", "preserve-trailing-slash", "upstream-hash-by-subset-size",
+		"auth-cache-duration", "auth-cache-key", "auth-keepalive", "auth-keepalive-requests",
+		"auth-keepalive-share-vars", "auth-keepalive-timeout",
+		"client-body-buffer-size", "enable-access-log", "enable-rewrite-log",
+		"preserve-trailing-slash", "upstream-hash-by-subset-size",
 		"enable-opentelemetry", "opentelemetry-operation-name", "opentelemetry-trust-incoming-span",
-		"proxy-buffer-size", "proxy-buffering", "proxy-buffers-number", "proxy-busy-buffers-size", "proxy-max-temp-file-size":
+		"proxy-buffer-size", "proxy-buffering", "proxy-buffers-number",
+		"proxy-busy-buffers-size", "proxy-max-temp-file-size":
 		return fate{kind: needless}
-	case "proxy-ssl-ciphers", "proxy-ssl-protocols", "proxy-ssl-server-name", "proxy-ssl-verify-depth", "ssl-ciphers", "ssl-prefer-server-ciphers":
+	case "proxy-ssl-ciphers", "proxy-ssl-protocols", "proxy-ssl-server-name",
+		"proxy-ssl-verify-depth", "ssl-ciphers", "ssl-prefer-server-ciphers":
 		return fate{needless, "no effect: the gateway uses TLS 1.2 and 1.3 with its own settings"}
 	case "enable-modsecurity", "enable-owasp-core-rules", "modsecurity-transaction-id":
 		return fate{needless, noFirewall}
@@ -208,7 +222,8 @@ func (o *object) whyUnused(name string) string {
 	}
 	switch {
 	case o.isCanary():
-		if !hasAnyPrefix(name, "canary", "load-balance", "upstream-hash-by", "service-upstream", "affinity", "session-cookie-") {
+		own := []string{"canary", "load-balance", "upstream-hash-by", "service-upstream", "affinity", "session-cookie-"}
+		if !hasAnyPrefix(name, own...) {
 			return "on a canary, which uses the annotations of the main Ingress"
 		}
 	case strings.HasPrefix(name, "canary-"):
@@ -281,7 +296,9 @@ const longestTimeout = 24 * time.Hour
 func (o *object) list(name string) []string { return splitList(o.text(name, "")) }
 
 func splitList(text string) []string {
-	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' || r == '\t' || r == '\r' })
+	return strings.FieldsFunc(text, func(r rune) bool {
+		return r == ',' || r == ' ' || r == '\n' || r == '\t' || r == '\r'
+	})
 }
 
 func (o *object) isCanary() bool { return o.isOn("canary", false) }

@@ -89,11 +89,13 @@ func (b *builder) addBlocks(s *server) {
 		return
 	}
 	everything := routetable.Match{PathPrefix: "/"}
-	served, seen := map[string][]routetable.Match{s.owner().namespace: {everything}}, map[string]bool{fmt.Sprint(everything): true} // served is by namespace
+	served := map[string][]routetable.Match{s.owner().namespace: {everything}} // by namespace
+	seen := map[string]bool{fmt.Sprint(everything): true}
 	for _, r := range s.routes {
 		for _, m := range r.Match {
 			if key := fmt.Sprint(m); !seen[key] {
-				served[r.share.namespace], seen[key] = append(served[r.share.namespace], m), true
+				served[r.share.namespace] = append(served[r.share.namespace], m)
+				seen[key] = true
 			}
 		}
 	}
@@ -108,7 +110,9 @@ func (b *builder) addBlocks(s *server) {
 				kind += "-" + namespace
 			}
 			r := b.hostRoute(s, kind)
-			r.Match, r.Created, r.Respond = matches, beforeIngresses(0), &routetable.Respond{Status: http.StatusForbidden}
+			r.Match = matches
+			r.Created = beforeIngresses(0)
+			r.Respond = &routetable.Respond{Status: http.StatusForbidden}
 			r.IgnoreWarnings = []string{"bypassed"} // the check does not see that every open match has a blocking copy
 			b.plan.AddRoute(namespace, r)
 		}
@@ -119,7 +123,8 @@ func (b *builder) addBlocks(s *server) {
 // each header, so an existing condition is replaced.
 func requireHeader(header routetable.NameValue) func(*routetable.Match) {
 	return func(m *routetable.Match) {
-		m.Headers = append(slices.DeleteFunc(m.Headers, func(h routetable.NameValue) bool { return strings.EqualFold(h.Name, header.Name) }), header)
+		hasSameName := func(h routetable.NameValue) bool { return strings.EqualFold(h.Name, header.Name) }
+		m.Headers = append(slices.DeleteFunc(m.Headers, hasSameName), header)
 	}
 }
 
@@ -141,7 +146,9 @@ func (t *translation) runIf(d directive) bool {
 	if len(words) < 3 {
 		return false
 	}
-	words[0], words[len(words)-1] = strings.TrimPrefix(words[0], "("), strings.TrimSuffix(words[len(words)-1], ")")
+	last := len(words) - 1
+	words[0] = strings.TrimPrefix(words[0], "(")
+	words[last] = strings.TrimSuffix(words[last], ")")
 	words = slices.DeleteFunc(words, func(w string) bool { return w == "" })
 	if len(words) != 3 {
 		return false
@@ -150,13 +157,16 @@ func (t *translation) runIf(d directive) bool {
 	operator := words[1]
 	operand := words[2]
 	var require func(*routetable.Match)
-	if header, isHeader := strings.CutPrefix(variable, "$http_"); isHeader && header != "host" && (operator != "=" || !strings.Contains(operand, "$")) {
+	header, isHeader := strings.CutPrefix(variable, "$http_")
+	comparesWithVariable := operator == "=" && strings.Contains(operand, "$")
+	isMethod := check.IsToken(operand) && operand == strings.ToUpper(operand)
+	if isHeader && header != "host" && !comparesWithVariable {
 		pattern, err := valuePattern(operator, operand)
 		if err != nil || !check.IsToken(header) {
 			return false
 		}
 		require = requireHeader(routetable.NameValue{Name: strings.ReplaceAll(header, "_", "-"), ValueRegex: pattern})
-	} else if variable == "$request_method" && operator == "=" && check.IsToken(operand) && operand == strings.ToUpper(operand) {
+	} else if variable == "$request_method" && operator == "=" && isMethod {
 		require = func(m *routetable.Match) { m.Methods = []string{operand} }
 	}
 	block := *t
@@ -173,7 +183,9 @@ func (t *translation) runIf(d directive) bool {
 func (t *translation) addConditions(kind string, r *routetable.Route) {
 	for i, c := range t.conditions {
 		answer := c.answer
-		answer.Listeners, answer.Match, answer.Created = r.Listeners, with(r.Match, c.require), beforeIngresses(1+i)
+		answer.Listeners = r.Listeners
+		answer.Match = with(r.Match, c.require)
+		answer.Created = beforeIngresses(1 + i)
 		t.addValid(subKind(kind, "if-"+strconv.Itoa(i)), answer)
 	}
 }

@@ -92,11 +92,14 @@ func (b *builder) addClaims(tls *routetable.ListenerTLS, unbound []string) {
 		}
 	}
 	servers := slices.DeleteFunc(b.sortedServers(), func(s *server) bool { return len(s.shares) == 0 })
-	slices.SortStableFunc(servers, func(s, o *server) int { return s.owner().objects[0].place - o.owner().objects[0].place })
+	slices.SortStableFunc(servers, func(s, o *server) int {
+		return s.owner().objects[0].place - o.owner().objects[0].place
+	})
 	for _, s := range servers {
 		for _, host := range append(s.hosts(), s.www) {
 			if hasOwn[host] {
-				b.plan.AddClaim(b.listener(httpsPort), derive.Claim{Namespace: s.owner().namespace, Host: host, Others: narrower[host]})
+				claim := derive.Claim{Namespace: s.owner().namespace, Host: host, Others: narrower[host]}
+				b.plan.AddClaim(b.listener(httpsPort), claim)
 			}
 		}
 	}
@@ -210,7 +213,8 @@ func (c *chooser) choose(s *server, host string) *certificate {
 			guest.objects[0].tell("spec.tls", "namespace %s owns the host %s, which keeps the default certificate", owner.namespace, host)
 		}
 	}
-	isUnknown := c.IsPart && (isNamed || (c.DefaultCertificate != "" && c.secrets[c.DefaultCertificate] == nil))
+	lacksDefault := c.DefaultCertificate != "" && c.secrets[c.DefaultCertificate] == nil
+	isUnknown := c.IsPart && (isNamed || lacksDefault)
 	if found == nil && c.fallback == nil && !isUnknown {
 		for _, o := range owner.objects {
 			if len(o.Spec.TLS) > 0 && host == s.host && !s.isPassthrough {
@@ -257,7 +261,8 @@ func (c *chooser) files(found *certificate) routetable.CertificateFiles {
 		}
 		cert := c.name("_self-signed", "cert")
 		key := c.name("_self-signed", "key")
-		c.plan.Secrets[cert], c.plan.Secrets[key] = c.selfSigned.Cert, c.selfSigned.Key
+		c.plan.Secrets[cert] = c.selfSigned.Cert
+		c.plan.Secrets[key] = c.selfSigned.Key
 		return routetable.CertificateFiles{Cert: "secret:" + cert, Key: "secret:" + key}
 	}
 	s := found.secret

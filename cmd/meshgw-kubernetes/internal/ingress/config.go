@@ -12,7 +12,7 @@ import (
 
 // config holds the ingress-nginx settings that apply to all Ingresses.
 type config struct {
-	name     string            // of the ConfigMap
+	name     string            // the name of the ConfigMap
 	data     map[string]string // the keys of the ConfigMap
 	defaults map[string]string // the keys that are defaults of annotations
 	notes    []Note            // a note with the impact Closed closes all paths
@@ -23,8 +23,10 @@ type config struct {
 // isDefault reports whether a key of the ConfigMap is the default of the annotation with the same name.
 func isDefault(key string) bool {
 	switch key {
-	case "proxy-body-size", "proxy-connect-timeout", "proxy-read-timeout", "proxy-send-timeout", "proxy-next-upstream", "proxy-next-upstream-timeout",
-		"proxy-next-upstream-tries", "ssl-redirect", "force-ssl-redirect", "whitelist-source-range", "denylist-source-range", "load-balance", "service-upstream",
+	case "proxy-body-size", "proxy-connect-timeout", "proxy-read-timeout",
+		"proxy-send-timeout", "proxy-next-upstream", "proxy-next-upstream-timeout",
+		"proxy-next-upstream-tries", "ssl-redirect", "force-ssl-redirect", "whitelist-source-range",
+		"denylist-source-range", "load-balance", "service-upstream",
 		"upstream-hash-by", "custom-http-errors", "disable-proxy-intercept-errors", "proxy-request-buffering":
 		return true
 	}
@@ -34,11 +36,16 @@ func isDefault(key string) bool {
 // isTranslatedKey reports whether the translation applies a key of the ConfigMap, or reports it for the paths that it affects.
 func isTranslatedKey(key string) bool {
 	switch key {
-	case "allow-snippet-annotations", "allow-cross-namespace-resources", "http-snippet", "server-snippet", "location-snippet", "modsecurity-snippet",
-		"add-headers", "proxy-set-headers", "hide-headers", "allow-backend-server-header", "global-allowed-response-headers", "proxy-add-original-uri-header",
-		"hsts", "hsts-max-age", "hsts-include-subdomains", "hsts-preload", "http-redirect-code", "no-tls-redirect-locations", "no-auth-locations",
-		"block-cidrs", "block-user-agents", "block-referers", "limit-req-status-code", "limit-conn-status-code", "use-gzip", "gzip-min-length", "gzip-types", "proxy-stream-timeout",
-		"global-auth-url", "global-auth-method", "global-auth-signin", "global-auth-signin-redirect-param", "global-auth-response-headers", "global-auth-snippet",
+	case "allow-snippet-annotations", "allow-cross-namespace-resources",
+		"http-snippet", "server-snippet", "location-snippet", "modsecurity-snippet",
+		"add-headers", "proxy-set-headers", "hide-headers", "allow-backend-server-header",
+		"global-allowed-response-headers", "proxy-add-original-uri-header",
+		"hsts", "hsts-max-age", "hsts-include-subdomains", "hsts-preload",
+		"http-redirect-code", "no-tls-redirect-locations", "no-auth-locations",
+		"block-cidrs", "block-user-agents", "block-referers", "limit-req-status-code",
+		"limit-conn-status-code", "use-gzip", "gzip-min-length", "gzip-types", "proxy-stream-timeout",
+		"global-auth-url", "global-auth-method", "global-auth-signin",
+		"global-auth-signin-redirect-param", "global-auth-response-headers", "global-auth-snippet",
 		"global-auth-request-redirect":
 		return true
 	}
@@ -61,7 +68,8 @@ func fateOfKey(key, value string) fate {
 	}
 	switch key {
 	case "ssl-protocols":
-		if versions := strings.Fields(value); !slices.Equal(slices.Sorted(slices.Values(versions)), []string{"TLSv1.2", "TLSv1.3"}) {
+		versions := slices.Sorted(slices.Values(strings.Fields(value)))
+		if !slices.Equal(versions, []string{"TLSv1.2", "TLSv1.3"}) {
 			return fate{told, "the gateway accepts TLS 1.2 and 1.3, and no other versions"}
 		}
 		return fate{kind: translated}
@@ -89,7 +97,8 @@ func fateOfKey(key, value string) fate {
 // fateOfForwardingKey is fateOfKey for the keys about a load balancer in front of the gateway.
 func fateOfForwardingKey(key, value string) fate {
 	switch key {
-	case "use-proxy-protocol", "use-forwarded-headers", "enable-real-ip", "proxy-real-ip-cidr", "compute-full-forwarded-for":
+	case "use-proxy-protocol", "use-forwarded-headers", "enable-real-ip",
+		"proxy-real-ip-cidr", "compute-full-forwarded-for":
 		switch {
 		case isOff(value):
 			return fate{kind: translated}
@@ -131,11 +140,16 @@ func fixedBehavior(key string) (onlyValue, why string) {
 // tunesNginx reports whether a key configures the processes, buffers, logs or validation of nginx.
 func tunesNginx(key string) bool {
 	return hasAnyPrefix(key,
-		"access-log-", "annotation", "brotli-", "client-", "datadog-", "debug-", "default-type", "disable-access-log", "disable-http-access-log", "disable-ipv6", "disable-stream-",
-		"enable-access-log", "enable-aio-", "enable-auth-access-log", "enable-multi-accept", "enable-ocsp", "enable-opent", "enable-serial-", "enable-syslog", "error-log-",
-		"geoip2-", "grpc-buffer-", "gzip-", "http-access-log-", "http2-", "ignore-invalid-headers", "jaeger-", "keep-alive", "limit-conn-zone-", "log-format-", "lua-shared-", "map-hash-",
-		"max-worker-", "nginx-status-", "opentelemetry-", "otel-", "otlp-", "proxy-headers-hash-", "proxy-protocol-header-", "proxy-ssl-location-", "proxy-stream-", "reuse-port",
-		"server-name-hash-", "skip-access-log-", "ssl-buffer-", "ssl-dh-", "ssl-early-", "ssl-ecdh-", "ssl-session-", "stream-access-log-", "strict-validate-", "syslog-",
+		"access-log-", "annotation", "brotli-", "client-", "datadog-", "debug-", "default-type",
+		"disable-access-log", "disable-http-access-log", "disable-ipv6", "disable-stream-",
+		"enable-access-log", "enable-aio-", "enable-auth-access-log", "enable-multi-accept",
+		"enable-ocsp", "enable-opent", "enable-serial-", "enable-syslog", "error-log-",
+		"geoip2-", "grpc-buffer-", "gzip-", "http-access-log-", "http2-", "ignore-invalid-headers",
+		"jaeger-", "keep-alive", "limit-conn-zone-", "log-format-", "lua-shared-", "map-hash-",
+		"max-worker-", "nginx-status-", "opentelemetry-", "otel-", "otlp-", "proxy-headers-hash-",
+		"proxy-protocol-header-", "proxy-ssl-location-", "proxy-stream-", "reuse-port",
+		"server-name-hash-", "skip-access-log-", "ssl-buffer-", "ssl-dh-", "ssl-early-",
+		"ssl-ecdh-", "ssl-session-", "stream-access-log-", "strict-validate-", "syslog-",
 		"upstream-keepalive-", "variables-hash-", "worker-", "zipkin-")
 }
 

@@ -39,7 +39,8 @@ func (t *translation) readCORS() *corsRule {
 		c.headers["access-control-allow-credentials"] = "true"
 	}
 	origins := splitList(t.of.text("cors-allow-origin", "*"))
-	if slices.Contains(origins, "*") || slices.Contains(origins, "$http_origin") { // ingress-nginx reads the variable as *
+	// ingress-nginx reads the variable as *.
+	if slices.Contains(origins, "*") || slices.Contains(origins, "$http_origin") {
 		return c
 	}
 	c.origins = t.originPatterns(origins, hasCredentials)
@@ -53,7 +54,9 @@ func (t *translation) readCORS() *corsRule {
 // corsList returns an annotation that lists methods or header names.
 func (t *translation) corsList(name, otherwise string) string {
 	text := t.of.text(name, otherwise)
-	isInvalid := func(word string) bool { return !check.IsToken(word) || (word == "*" && name != "cors-expose-headers") }
+	isInvalid := func(word string) bool {
+		return !check.IsToken(word) || (word == "*" && name != "cors-expose-headers")
+	}
 	if slices.ContainsFunc(splitList(text), isInvalid) {
 		t.of.ignore(name, "expected a list of names, got %q, which ingress-nginx ignores, too", text)
 		return otherwise
@@ -98,7 +101,8 @@ func (c *corsRule) allow(r routetable.Route) routetable.Route {
 	}
 	var matches []routetable.Match
 	for _, pattern := range c.origins {
-		matches = append(matches, with(r.Match, requireHeader(routetable.NameValue{Name: "origin", ValueRegex: pattern, IgnoreCase: true}))...)
+		origin := routetable.NameValue{Name: "origin", ValueRegex: pattern, IgnoreCase: true}
+		matches = append(matches, with(r.Match, requireHeader(origin))...)
 	}
 	r.Match = matches
 	return r

@@ -31,7 +31,8 @@ func (t *translation) errorPages() {
 		}
 	}
 	if t.of.isOn("disable-proxy-intercept-errors", false) {
-		page.Source, page.On = "gateway", slices.DeleteFunc(page.On, func(status string) bool { return !isGatewayStatus(status) })
+		page.Source = "gateway"
+		page.On = slices.DeleteFunc(page.On, func(status string) bool { return !isGatewayStatus(status) })
 	}
 	if len(page.On) == 0 {
 		return
@@ -50,7 +51,8 @@ func (t *translation) errorPages() {
 		page.Body = "404 Not Found\n"
 		page.ContentType = "text/plain; charset=utf-8"
 	} else {
-		page.UsePageStatus, page.RequestHeaders = true, t.errorHeaders()
+		page.UsePageStatus = true
+		page.RequestHeaders = t.errorHeaders()
 	}
 	t.route.ErrorPages = []routetable.ErrorPage{page}
 }
@@ -62,16 +64,23 @@ func isGatewayStatus(status string) bool {
 }
 
 func (t *translation) hasLoginPage() bool {
-	return slices.ContainsFunc(t.route.Auth, func(a routetable.Auth) bool { return a.Forward != nil && a.Forward.LoginURL != "" })
+	return slices.ContainsFunc(t.route.Auth, func(a routetable.Auth) bool {
+		return a.Forward != nil && a.Forward.LoginURL != ""
+	})
 }
 
 // errorHeaders returns the headers from which a default backend learns what has failed.
 func (t *translation) errorHeaders() *routetable.HeaderOps {
 	set := map[string]string{
-		"x-code": "${error.status}", "x-format": "${request.header.accept}", "x-original-uri": "${request.uri}", "x-namespace": t.of.Namespace, "x-ingress-name": t.of.Name,
+		"x-code":         "${error.status}",
+		"x-format":       "${request.header.accept}",
+		"x-original-uri": "${request.uri}",
+		"x-namespace":    t.of.Namespace,
+		"x-ingress-name": t.of.Name,
 	}
 	if t.service != nil {
-		set["x-service-name"], set["x-service-port"] = t.service.Name, portName(t.location)
+		set["x-service-name"] = t.service.Name
+		set["x-service-port"] = portName(t.location)
 	}
 	return &routetable.HeaderOps{Set: set}
 }

@@ -28,10 +28,12 @@ func (t *translation) guard() {
 			t.close(name, "%s", guardReason(name))
 		}
 	}
-	if t.config.value("modsecurity-snippet", "") != "" && t.of.isOn("enable-modsecurity", t.config.isOn("enable-modsecurity", false)) {
+	hasRules := t.config.value("modsecurity-snippet", "") != ""
+	if hasRules && t.of.isOn("enable-modsecurity", t.config.isOn("enable-modsecurity", false)) {
 		t.close(t.config.subject("modsecurity-snippet"), "%s", guardReason("modsecurity-snippet"))
 	}
-	t.route.Allow, t.route.Deny = t.networks("allowlist-source-range", "whitelist-source-range"), t.networks("denylist-source-range")
+	t.route.Allow = t.networks("allowlist-source-range", "whitelist-source-range")
+	t.route.Deny = t.networks("denylist-source-range")
 	if blocked := t.config.value("block-cidrs", ""); blocked != "" {
 		t.route.Deny = t.addNetworks(t.route.Deny, t.config.subject("block-cidrs"), splitList(blocked))
 	}
@@ -49,12 +51,15 @@ func (t *translation) authenticate() {
 	certified := len(t.route.Auth)
 	add(t.password())
 	add(t.loginService())
-	switch logins, isAny := len(t.route.Auth)-certified, t.of.own("satisfy") == "any"; {
-	case isAny && logins > 0 && (t.route.Allow != nil || t.route.Deny != nil):
+	logins := len(t.route.Auth) - certified
+	isAny := t.of.own("satisfy") == "any"
+	hasAddressLists := t.route.Allow != nil || t.route.Deny != nil
+	switch {
+	case isAny && logins > 0 && hasAddressLists:
 		t.close("satisfy", "a request has to pass the address lists and the login, not one of them")
 	case isAny && logins > 1 && certified > 0:
 		t.close("satisfy", "beside a client certificate a request has to pass password and auth-url, not one of them")
-	case isAny && logins > 1: // which is the default for routes
+	case isAny && logins > 1: // by default, a route accepts any of its logins
 	case len(t.route.Auth) > 1:
 		t.route.Satisfy = "all"
 	}
@@ -118,7 +123,9 @@ func (t *translation) certificate() *routetable.Auth {
 	if guard != t.of && guard.own("auth-tls-match-cn") != "" {
 		t.close("auth-tls-match-cn", "%s", guardReason("auth-tls-match-cn"))
 	}
-	if own := t.share.guard; t.isGuest() && own != nil && own.own("auth-tls-verify-client") != "off" && !t.asksAlike(own, owners) {
+	own := t.share.guard
+	guestAsks := t.isGuest() && own != nil && own.own("auth-tls-verify-client") != "off"
+	if guestAsks && !t.asksAlike(own, owners) {
 		t.close("auth-tls-secret", "namespace %s owns the host %s and does not ask for the same client certificates", t.server.owner().namespace, t.server.host)
 		return nil
 	}
@@ -157,7 +164,8 @@ func (t *translation) asksAlike(own, other *object) bool {
 	if a == nil || b == nil {
 		return t.IsPart
 	}
-	return bytes.Equal(a.Data[certificates.CAKey], b.Data[certificates.CAKey]) && bytes.Equal(a.Data[certificates.CRLKey], b.Data[certificates.CRLKey])
+	return bytes.Equal(a.Data[certificates.CAKey], b.Data[certificates.CAKey]) &&
+		bytes.Equal(a.Data[certificates.CRLKey], b.Data[certificates.CRLKey])
 }
 
 // trustClients makes the host verify client certificates with the CAs and the revocation lists in a Secret.
@@ -205,5 +213,6 @@ func (t *translation) password() *routetable.Auth {
 		return nil
 	}
 	t.setRequest("authorization", "")
-	return &routetable.Auth{Basic: &routetable.Basic{File: t.addSecret(secret, "users", users), Realm: t.of.own("auth-realm")}}
+	file := t.addSecret(secret, "users", users)
+	return &routetable.Auth{Basic: &routetable.Basic{File: file, Realm: t.of.own("auth-realm")}}
 }

@@ -10,7 +10,8 @@ import (
 
 // changeHeaders sets the headers that ingress-nginx sets, and those that annotations ask for.
 func (t *translation) changeHeaders() {
-	t.setRequest("x-real-ip", "${client.ip}") // many applications trust these headers, so clients must not be able to set them
+	// Many applications trust these headers, so clients must not be able to set them.
+	t.setRequest("x-real-ip", "${client.ip}")
 	t.setRequest("x-scheme", "${request.scheme}")
 	t.setRequest("x-forwarded-scheme", "${request.scheme}")
 	t.setRequest("x-forwarded-port", "${request.port}")
@@ -185,7 +186,8 @@ func (t *translation) hideResponse(name string) {
 // isOwnHeader reports whether a header describes the connection or the framing, which only the gateway may do.
 func (t *translation) isOwnHeader(name string) bool {
 	switch strings.ToLower(name) {
-	case "connection", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade", "content-length":
+	case "connection", "keep-alive", "proxy-connection", "te",
+		"trailer", "transfer-encoding", "upgrade", "content-length":
 		t.of.report(NoEffect, "header "+name, "no effect: the gateway sets this header itself")
 		return true
 	}

@@ -84,5 +84,6 @@ func (b *builder) openPorts(tcpPorts []corev1.ServicePort) {
 		ports = b.WithHTTP3(append(ports, tcp), tcp, &listener)
 		b.plan.Table.Listeners = append(b.plan.Table.Listeners, listener)
 	}
-	b.plan.Services = append(b.plan.Services, b.LoadBalancer(b.ServiceName(), append(ports, tcpPorts...), b.Balancer.Service, b.existingService()))
+	service := b.LoadBalancer(b.ServiceName(), append(ports, tcpPorts...), b.Balancer.Service, b.existingService())
+	b.plan.Services = append(b.plan.Services, service)
 }

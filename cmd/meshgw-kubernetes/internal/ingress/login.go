@@ -17,7 +17,9 @@ import (
 )
 
 func (t *translation) usesGlobalLogin() bool {
-	return t.of.own("auth-url") == "" && t.config.value("global-auth-url", "") != "" && t.of.isOn("enable-global-auth", true)
+	return t.of.own("auth-url") == "" &&
+		t.config.value("global-auth-url", "") != "" &&
+		t.of.isOn("enable-global-auth", true)
 }
 
 // loginSetting returns an annotation about the login service, or the key of the ConfigMap that replaces it. It returns ""
@@ -55,7 +57,8 @@ func (t *translation) loginService() *routetable.Auth {
 	}
 	t.checkAuthSnippet(text("auth-snippet"))
 	if page := text("auth-signin"); page != "" {
-		if out.LoginURL, out.LoginParameter, err = t.loginPage(page, cmp.Or(text("auth-signin-redirect-param"), defaultLoginParameter)); err != nil {
+		parameter := cmp.Or(text("auth-signin-redirect-param"), defaultLoginParameter)
+		if out.LoginURL, out.LoginParameter, err = t.loginPage(page, parameter); err != nil {
 			t.of.tell("auth-signin", "%v: clients without login get 401", err)
 		}
 	}
@@ -150,10 +153,20 @@ func (l *location) takes(path string) bool {
 // intercepts reports whether the gateway itself may answer the requests of a location for a path. The Service must not be
 // asked directly then, because it may admit a client whom a password or a snippet rejects.
 func (l *location) intercepts(path string) bool {
-	if cmp.Or(l.of.own("auth-type"), l.of.own("auth-secret"), l.of.own("permanent-redirect"), l.of.own("temporal-redirect")) != "" {
+	answering := cmp.Or(
+		l.of.own("auth-type"),
+		l.of.own("auth-secret"),
+		l.of.own("permanent-redirect"),
+		l.of.own("temporal-redirect"),
+	)
+	if answering != "" {
 		return true
 	}
-	snippets := []string{l.of.own("configuration-snippet"), l.of.config.value("server-snippet", ""), l.of.config.value("location-snippet", "")}
+	snippets := []string{
+		l.of.own("configuration-snippet"),
+		l.of.config.value("server-snippet", ""),
+		l.of.config.value("location-snippet", ""),
+	}
 	for _, o := range []*object{l.server.owner().snippet, l.share.snippet} {
 		if o != nil {
 			snippets = append(snippets, o.own("server-snippet"))
@@ -183,14 +196,19 @@ func (d directive) mayAnswer(path string) bool {
 
 // onlyForwards reports whether a location passes the requests for a path unchanged to a Service that speaks plain HTTP.
 func (l *location) onlyForwards(path string) bool {
-	return l.service != nil && !l.rewrites() && !l.intercepts(path) && !l.of.isOn("ssl-passthrough", false) && l.of.text("backend-protocol", "HTTP") == "HTTP"
+	return l.service != nil &&
+		!l.rewrites() &&
+		!l.intercepts(path) &&
+		!l.of.isOn("ssl-passthrough", false) &&
+		l.of.text("backend-protocol", "HTTP") == "HTTP"
 }
 
 // canCall reports whether the Service of a location can be called directly for a path. Files may lack the Service, and
 // they usually lack its cluster IP, which the API server assigns.
 func (t *translation) canCall(l *location, path string) bool {
 	if t.IsPart && l.onlyForwards(path) {
-		if s := t.services[l.of.Namespace+"/"+l.service.Name]; s == nil || (s.Spec.ClusterIP == "" && s.Spec.Type != corev1.ServiceTypeExternalName) {
+		s := t.services[l.of.Namespace+"/"+l.service.Name]
+		if s == nil || (s.Spec.ClusterIP == "" && s.Spec.Type != corev1.ServiceTypeExternalName) {
 			return true
 		}
 	}

@@ -17,7 +17,12 @@ const (
 
 // loginPage returns the URL of a login page, and the parameter that gets the URL of the request.
 func (t *translation) loginPage(text, parameter string) (page, name string, err error) {
-	text = strings.NewReplacer("$scheme://", "https://", "$http_host", "$host", "$best_http_host", "$host", "$request_method", "GET").Replace(text)
+	text = strings.NewReplacer(
+		"$scheme://", "https://",
+		"$http_host", "$host",
+		"$best_http_host", "$host",
+		"$request_method", "GET",
+	).Replace(text)
 	page, query, _ := strings.Cut(text, "?")
 	for _, origin := range []string{"https://$host/", "http://$host/"} {
 		if path, isHere := strings.CutPrefix(page, origin); isHere {

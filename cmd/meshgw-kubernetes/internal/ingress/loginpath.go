@@ -54,7 +54,9 @@ type claim struct {
 	at         *location // nil for a host
 	age        int       // the place of the Ingress that made the claim match, which may have added an alias
 	precedence int       // 0 for the claim that gets the requests
-	isCatchAll bool      // it matches every path, and matches the host only by a wildcard or by a rule without a host
+	// isCatchAll means that the claim matches every path, and matches the host only by a wildcard or by a rule without
+	// a host.
+	isCatchAll bool
 }
 
 // claimsOn returns the claims on a login URL in the order of their precedence.
@@ -66,7 +68,13 @@ func (t *translation) claimsOn(p loginPath) (all []claim) {
 		}
 		for _, l := range s.matching(p.path) {
 			isCatchAll := name != p.host && l.takes("/") && l.takes("/any/other/path")
-			all = append(all, claim{of: l.of, at: l, age: max(l.of.place, first.place), precedence: len(all), isCatchAll: isCatchAll})
+			all = append(all, claim{
+				of:         l.of,
+				at:         l,
+				age:        max(l.of.place, first.place),
+				precedence: len(all),
+				isCatchAll: isCatchAll,
+			})
 		}
 		all = append(all, claim{of: first, age: first.place, precedence: len(all)})
 		if t.isOurs(s) {
@@ -81,13 +89,15 @@ func (t *translation) claimsOn(p loginPath) (all []claim) {
 // holder or of the protected path, or if the holder cannot be a login service. A holder that has lost the requests is
 // therefore always a path.
 func (t *translation) holderOf(claims []claim, p loginPath) claim {
-	byAge := slices.SortedStableFunc(slices.Values(claims), func(a, b claim) int { return cmp.Or(a.age-b.age, a.of.place-b.of.place) })
+	byAge := slices.SortedStableFunc(slices.Values(claims), func(a, b claim) int {
+		return cmp.Or(a.age-b.age, a.of.place-b.of.place)
+	})
 	holder := byAge[0]
 	served := byAge[0]
 	isInDoubt := false
 	for _, c := range byAge[1:] {
 		if c.precedence > served.precedence {
-			continue // it never got the requests
+			continue // this claim never got the requests
 		}
 		served = c
 		switch {
@@ -109,7 +119,10 @@ func (t *translation) canKeep(holder claim, p loginPath) bool {
 	s, _ := t.serverNamed(p.host)
 	l := holder.at
 	isTrusted := t.isOurs(s) || t.isOurs(l.server) || holder.age < t.of.place
-	return isTrusted && l.lists(p) && !t.hasLogin(l) && t.canCall(l, p.path)
+	return isTrusted &&
+		l.lists(p) &&
+		!t.hasLogin(l) &&
+		t.canCall(l, p.path)
 }
 
 // lists reports whether a location that matches a login URL was written for that URL: its path is the URL's path or the
@@ -128,7 +141,9 @@ func (t *translation) noteCatchAll(claims []claim, p loginPath) {
 	if served.isCatchAll && served.at.server.host != anyHost {
 		t.of.ignore("auth-url", "only the catch-all path of %s matches %s%s, so any namespace can take this URL: if that Ingress is the login service, %s", served.of.key(), p.host, p.path, nameTheService)
 	}
-	i := slices.IndexFunc(claims, func(c claim) bool { return c.isCatchAll && c.age < served.age && c.of.Namespace != served.of.Namespace })
+	i := slices.IndexFunc(claims, func(c claim) bool {
+		return c.isCatchAll && c.age < served.age && c.of.Namespace != served.of.Namespace
+	})
 	if i >= 0 && served.of.Namespace != t.of.Namespace {
 		t.of.ignore("auth-url", "%s serves %s%s instead of the older catch-all path of %s: if the older Ingress is the login service, %s", served.of.key(), p.host, p.path, claims[i].of.key(), nameTheService)
 	}
@@ -161,7 +176,8 @@ func (b *builder) isProtectedBy(l *location, p loginPath) bool {
 func (b *builder) serverNamed(name string) (s *server, first *object) {
 	s = b.servers[name]
 	if s != nil && len(s.shares) > 0 {
-		return s, cmp.Or(b.otherNames[name], s.owner().objects[0]) // its namespace may have used the name as an alias before
+		// The owner's namespace may have used the name as an alias before.
+		return s, cmp.Or(b.otherNames[name], s.owner().objects[0])
 	}
 	first = b.otherNames[name]
 	if first != nil {
@@ -195,6 +211,10 @@ func (s *server) matching(path string) []*location {
 		return 0
 	}
 	return slices.SortedStableFunc(slices.Values(all), func(a, b *location) int {
-		return cmp.Or(exactness(b)-exactness(a), ranks[b].compare(ranks[a]), len(b.path)-len(a.path))
+		return cmp.Or(
+			exactness(b)-exactness(a),
+			ranks[b].compare(ranks[a]),
+			len(b.path)-len(a.path),
+		)
 	})
 }

@@ -36,7 +36,8 @@ func (s *server) isShared() bool { return len(s.shares) > 1 }
 func (s *server) join(o *object) *share {
 	i := slices.IndexFunc(s.shares, func(sh *share) bool { return sh.namespace == o.Namespace })
 	if i < 0 {
-		i, s.shares = len(s.shares), append(s.shares, &share{namespace: o.Namespace})
+		i = len(s.shares)
+		s.shares = append(s.shares, &share{namespace: o.Namespace})
 	}
 	sh := s.shares[i]
 	if slices.Contains(sh.objects, o) {
@@ -69,7 +70,9 @@ func (s *server) noteIsolation() {
 	if !s.isShared() {
 		return
 	}
-	somePlain := slices.ContainsFunc(s.locations, func(l *location) bool { return !l.share.hasPatterns && !l.takesAll() })
+	somePlain := slices.ContainsFunc(s.locations, func(l *location) bool {
+		return !l.share.hasPatterns && !l.takesAll()
+	})
 	for _, l := range s.locations {
 		if somePlain && l.makesPatterns() {
 			l.of.tell("path "+l.path, "the paths that other namespaces have on %s do not become regular expressions", s.host)
@@ -78,7 +81,11 @@ func (s *server) noteIsolation() {
 	ranks := s.ranks()
 	for _, l := range s.locations {
 		hides := func(o *location) bool {
-			return l.share.hasPatterns && o.share != l.share && o.kind != networkingv1.PathTypeExact && ranks[o].compare(ranks[l]) > 0 && o.takes(l.literalStart())
+			return l.share.hasPatterns &&
+				o.share != l.share &&
+				o.kind != networkingv1.PathTypeExact &&
+				ranks[o].compare(ranks[l]) > 0 &&
+				o.takes(l.literalStart())
 		}
 		if i := slices.IndexFunc(s.locations, hides); i >= 0 {
 			l.of.report(Unserved, "path "+l.path, "the path %s of %s comes first: begin the pattern with a longer literal text", s.locations[i].path, s.locations[i].of.key())
@@ -102,7 +109,9 @@ func (s *server) noteIsolation() {
 func (s *server) rival(l *location) *location {
 	for _, other := range s.locations {
 		isSame := other.path == l.path && other.kind == l.kind
-		isAlike := strings.TrimSuffix(other.path, "/") == strings.TrimSuffix(l.path, "/") && other.kind != networkingv1.PathTypeExact && l.kind != networkingv1.PathTypeExact
+		isAlike := strings.TrimSuffix(other.path, "/") == strings.TrimSuffix(l.path, "/") &&
+			other.kind != networkingv1.PathTypeExact &&
+			l.kind != networkingv1.PathTypeExact
 		if isSame || (isAlike && other.share != l.share) {
 			return other
 		}
@@ -114,7 +123,9 @@ func (s *server) rival(l *location) *location {
 // take all requests of another. So on a shared host, the longer literal beginning wins, and then the older namespace.
 func (s *server) ranks() map[*location]rank {
 	all := make(map[*location]rank, len(s.locations))
-	longestFirst := slices.SortedStableFunc(slices.Values(s.locations), func(a, b *location) int { return cmp.Compare(len(b.path), len(a.path)) })
+	longestFirst := slices.SortedStableFunc(slices.Values(s.locations), func(a, b *location) int {
+		return cmp.Compare(len(b.path), len(a.path))
+	})
 	starts := make([]string, len(longestFirst))
 	for i, l := range longestFirst {
 		r := rank{length: len(l.path)}
@@ -123,7 +134,8 @@ func (s *server) ranks() map[*location]rank {
 		}
 		if s.isShared() {
 			starts[i] = l.literalStart()
-			r.depth, r.seniority = len(strings.TrimSuffix(starts[i], "/")), -slices.Index(s.shares, l.share)
+			r.depth = len(strings.TrimSuffix(starts[i], "/"))
+			r.seniority = -slices.Index(s.shares, l.share)
 			for j, before := range longestFirst[:i] { // the order within a namespace stays as in ingress-nginx
 				if before.share == l.share && overlap(starts[j], starts[i]) {
 					r.depth = min(r.depth, all[before].depth)

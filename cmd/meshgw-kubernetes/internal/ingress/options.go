@@ -34,7 +34,10 @@ func (o *Options) servesWithoutClass(classes []networkingv1.IngressClass) bool {
 		if c.Annotations[networkingv1.AnnotationIsDefaultIngressClass] != "true" {
 			continue
 		}
-		if newest == nil || c.CreationTimestamp.After(newest.CreationTimestamp.Time) || (c.CreationTimestamp.Equal(&newest.CreationTimestamp) && c.Name < newest.Name) {
+		isNewer := newest == nil ||
+			c.CreationTimestamp.After(newest.CreationTimestamp.Time) ||
+			(c.CreationTimestamp.Equal(&newest.CreationTimestamp) && c.Name < newest.Name)
+		if isNewer {
 			newest = c
 		}
 	}

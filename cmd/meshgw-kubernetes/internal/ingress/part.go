@@ -20,26 +20,34 @@ import (
 func (t *translation) runPart(from snippet, d directive) {
 	text := d.String()
 	isOwn := from.level == inLocation
+	isForHost := !isOwn || d.name == "location"
+	isFromNamespace := from.of != nil && from.of.Namespace == t.of.Namespace
 	switch {
-	case d.name == "location" && len(d.args) == 1 && strings.HasPrefix(d.args[0], "@"): // reached only from directives that are noted
+	case d.name == "location" && len(d.args) == 1 && strings.HasPrefix(d.args[0], "@"):
+		// A named location is reached only from directives that get a note of their own.
 		return
-	case from.of != nil && from.of.Namespace == t.of.Namespace && t.isGuest() && (!isOwn || d.name == "location"):
+	case isForHost && isFromNamespace && t.isGuest():
 		t.close(from.subject, "namespace %s owns the host %s, and only the owner can use %s", t.server.owner().namespace, t.server.host, text)
 		return
-	case isOwn && d.name == "rewrite" && len(d.args) > 0 && !t.confine(from.subject, text, &d):
-		return
+	case isOwn && d.name == "rewrite" && len(d.args) > 0:
+		if !t.confine(from.subject, text, &d) {
+			return
+		}
 	}
 	m, isKnown := partOf(d, t.share.hasPatterns)
 	if !isKnown { // the paths are unknown, so it could protect any of them
 		t.close(from.subject, "%s is not translated", text)
 		return
 	}
-	if (!isOwn || d.name == "location") && (!t.standsForHost(isOwn) || !t.server.isFirst(text)) {
+	if isForHost && (!t.standsForHost(isOwn) || !t.server.isFirst(text)) {
 		return
 	}
 	part := *t
-	part.route.Match, part.isClosed, part.rank = []routetable.Match{m}, false, t.rankOf(d, m, isOwn)
-	if m.PathPrefix != "" && m.PathPrefix != "/" { // in nginx, location /a also matches /a.php, and /a/ does not match /a
+	part.route.Match = []routetable.Match{m}
+	part.isClosed = false
+	part.rank = t.rankOf(d, m, isOwn)
+	// In nginx, location /a also matches /a.php, and /a/ does not match /a.
+	if m.PathPrefix != "" && m.PathPrefix != "/" {
 		part.route.Match = []routetable.Match{{PathRegex: regexp.QuoteMeta(m.PathPrefix) + ".*"}}
 	}
 	if d.name == "rewrite" {
@@ -60,14 +68,18 @@ func (t *translation) runPart(from snippet, d directive) {
 // belong to the owner's path /, if that path exists.
 func (t *translation) standsForHost(isOwn bool) bool {
 	isRoot := func(l *location) bool { return l.path == "/" && l.share == t.share }
-	return !t.isGuest() && (isOwn || t.path == "/" || !slices.ContainsFunc(t.server.locations, isRoot))
+	if t.isGuest() {
+		return false
+	}
+	return isOwn || t.path == "/" || !slices.ContainsFunc(t.server.locations, isRoot)
 }
 
 // addParts adds the routes of the parts. A part that leads to the Service has the location's access rules.
 func (t *translation) addParts() {
 	for _, part := range t.parts {
 		t.of.parts++
-		kind, r := "part-"+strconv.Itoa(t.of.parts), part.answered()
+		kind := "part-" + strconv.Itoa(t.of.parts)
+		r := part.answered()
 		switch isAnswered := r.Respond != nil || r.Redirect != nil; {
 		case part.isClosed || (t.isClosed && !isAnswered):
 			part.cors = nil
@@ -84,7 +96,8 @@ func (t *translation) addParts() {
 // confine reports whether a rewrite in the location can match one of the location's paths. It restricts the rewrite to these
 // paths, because a route has only one pattern. If that is not possible, it closes the location.
 func (t *translation) confine(subject, text string, d *directive) bool {
-	pattern, own := d.args[0], t.literalStart()
+	pattern := d.args[0]
+	own := t.literalStart()
 	start := literalStart(pattern)
 	isExact := t.kind == networkingv1.PathTypeExact
 	switch isFromStart := strings.HasPrefix(pattern, "^"); {
@@ -148,7 +161,11 @@ func partOf(d directive, hasPatterns bool) (m routetable.Match, isKnown bool) {
 	case "~*":
 		m.PathRegex = ".*?(?i:" + path + ").*"
 	}
-	return m, m.Path+m.PathPrefix+m.PathRegex != "" && firstError(&routetable.Route{Name: "part", Match: []routetable.Match{m}, Respond: closedResponse()}) == ""
+	if m.Path+m.PathPrefix+m.PathRegex == "" {
+		return m, false
+	}
+	probe := &routetable.Route{Name: "part", Match: []routetable.Match{m}, Respond: closedResponse()}
+	return m, firstError(probe) == ""
 }
 
 // runLocation makes the part respond as a location block says. Such blocks are commonly used to close paths such as
@@ -194,7 +211,8 @@ func (t *translation) runRewrite(subject string, args []string, isOwn bool) bool
 	case flag == "redirect" || isURL(target):
 		return t.redirectRewritten(subject, target, pattern, http.StatusFound)
 	}
-	if stays := isOwn && args[len(args)-1] == "break"; !strings.HasPrefix(target, "/") || (!stays && t.mayLeave(target)) {
+	stays := isOwn && args[len(args)-1] == "break"
+	if !strings.HasPrefix(target, "/") || (!stays && t.mayLeave(target)) {
 		return false
 	}
 	path, usesGroups, err := fillTarget(target, pattern)
@@ -215,6 +233,10 @@ func (t *translation) mayLeave(target string) bool {
 	isWithin := strings.HasPrefix(start, t.path)
 	return slices.ContainsFunc(t.server.locations, func(l *location) bool {
 		isSame := l.of == t.of && reflect.DeepEqual(l.service, t.service)
-		return !isSame && l.share == t.share && overlap(start, literalStart(l.path)) && (!isWithin || len(l.path) >= len(t.path)) && !t.config.isExempt("no-auth-locations", l.path)
+		if isSame || l.share != t.share {
+			return false
+		}
+		mayMatch := overlap(start, literalStart(l.path)) && (!isWithin || len(l.path) >= len(t.path))
+		return mayMatch && !t.config.isExempt("no-auth-locations", l.path)
 	})
 }

@@ -16,7 +16,9 @@ const passthrough = "ssl-passthrough"
 // addPassthrough sends the TLS connections for a host to the Service of its path /, if the host's owner asks for that.
 // Plain HTTP and the aliases of the host keep their routes.
 func (b *builder) addPassthrough(s *server) {
-	i := slices.IndexFunc(s.locations, func(l *location) bool { return l.path == "/" && l.service != nil && !l.isGuest() })
+	i := slices.IndexFunc(s.locations, func(l *location) bool {
+		return l.path == "/" && l.service != nil && !l.isGuest()
+	})
 	for _, sh := range s.shares {
 		for _, o := range sh.objects {
 			switch {
@@ -45,7 +47,8 @@ func (b *builder) addPassthrough(s *server) {
 		Hosts:     []string{s.host},
 		Listeners: []string{b.listener(httpsPort)},
 		TLS:       derive.Passthrough,
-		Timeouts:  &routetable.Timeouts{Idle: new(routetable.Duration(longestTimeout))}, // ingress-nginx has no timeout here
+		// ingress-nginx has no timeout here.
+		Timeouts: &routetable.Timeouts{Idle: new(routetable.Duration(longestTimeout))},
 	}
 	r.Split = []routetable.Split{{Upstream: b.addTCPUpstream(r.Name, root, ""), Weight: 1}}
 	b.plan.AddRoute(root.of.Namespace, r)
@@ -62,11 +65,20 @@ func (s *server) noteBypassed(root *location) {
 	}
 	const why = "it does not protect HTTPS, which is passed through as in ingress-nginx"
 	for _, name := range slices.Sorted(maps.Keys(root.of.values)) {
-		if hasAnyPrefix(name, "auth-url", "auth-type", "auth-tls-secret", "limit-") || strings.HasSuffix(name, "-source-range") {
+		isGuard := hasAnyPrefix(name, "auth-url", "auth-type", "auth-tls-secret", "limit-")
+		if isGuard || strings.HasSuffix(name, "-source-range") {
 			root.of.ignore(name, why)
 		}
 	}
-	for _, key := range []string{"global-auth-url", "whitelist-source-range", "denylist-source-range", "block-cidrs", "block-user-agents", "block-referers"} {
+	guardKeys := []string{
+		"global-auth-url",
+		"whitelist-source-range",
+		"denylist-source-range",
+		"block-cidrs",
+		"block-user-agents",
+		"block-referers",
+	}
+	for _, key := range guardKeys {
 		if root.of.config.value(key, "") != "" {
 			root.of.ignore(root.of.config.subject(key), why)
 		}

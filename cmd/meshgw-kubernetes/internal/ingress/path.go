@@ -61,15 +61,18 @@ func (t *translation) checkPath() (isServed bool) {
 	if why == "" {
 		return true
 	}
-	if !t.share.hasPatterns && firstError(&routetable.Route{Name: "path", Match: []routetable.Match{{Path: t.path}}, Respond: closedResponse()}) != "" {
+	exact := &routetable.Route{Name: "path", Match: []routetable.Match{{Path: t.path}}, Respond: closedResponse()}
+	if !t.share.hasPatterns && firstError(exact) != "" {
 		t.of.report(Unserved, "path "+t.path, "no request can have this path (%s)", why)
 		return false
 	}
 	t.close("path "+t.path, "the gateway cannot match this path (%s)", why)
 	start := t.path[:min(len(t.path), 200)]
-	if end := strings.IndexFunc(start, func(r rune) bool {
-		return r > unicode.MaxASCII || (!unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/-_", r))
-	}); end >= 0 {
+	isSpecial := func(r rune) bool {
+		isPlain := unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("/-_", r)
+		return r > unicode.MaxASCII || !isPlain
+	}
+	if end := strings.IndexFunc(start, isSpecial); end >= 0 {
 		start = start[:end]
 		if t.share.hasPatterns && end > 1 && strings.ContainsRune("?*{", rune(t.path[end])) {
 			start = start[:end-1] // the last letter is optional
@@ -104,7 +107,8 @@ func (s *server) createdAt() map[*location]string {
 	var last time.Time
 	for i, l := range all {
 		at := l.of.CreationTimestamp.UTC()
-		if l.share.hasPatterns && i > 0 && len(all[i-1].path) == len(l.path) && !at.After(last) && all[i-1].path != l.path {
+		tiesWithPrevious := i > 0 && len(all[i-1].path) == len(l.path) && all[i-1].path != l.path
+		if l.share.hasPatterns && tiesWithPrevious && !at.After(last) {
 			at = last.Add(time.Second)
 		}
 		last = at
@@ -116,7 +120,8 @@ func (s *server) createdAt() map[*location]string {
 // equalPatterns returns the other patterns of l's namespace that are as long as l's pattern, and may match the same paths.
 func (s *server) equalPatterns(l *location) (all []*location) {
 	for _, o := range s.locations {
-		if l.share.hasPatterns && o.share == l.share && len(o.path) == len(l.path) && o.path != l.path && overlap(o.literalStart(), l.literalStart()) {
+		isTied := o.share == l.share && len(o.path) == len(l.path) && o.path != l.path
+		if l.share.hasPatterns && isTied && overlap(o.literalStart(), l.literalStart()) {
 			all = append(all, o)
 		}
 	}

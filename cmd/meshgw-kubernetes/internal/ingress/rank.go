@@ -15,8 +15,10 @@ type rank struct {
 	kind      rankKind
 	depth     int // on a shared host, the length of the literal beginning of the path
 	seniority int // on a shared host, higher for the namespace that came earlier
-	length    int // of the path
-	place     int // the position of a snippet's part, higher for earlier parts; for a location, among the patterns of its length
+	length    int // the length of the path
+	// place is the position of a snippet's part, and is higher for earlier parts. For a location, it is the position
+	// among the patterns of the same length.
+	place int
 }
 
 type rankKind int
@@ -44,7 +46,8 @@ type rankedRoute struct {
 func orderByRank(ranked []rankedRoute) (fits bool) {
 	fits = true
 	slices.SortStableFunc(ranked, func(a, b rankedRoute) int { return a.rank.compare(b.rank) })
-	below, longest := 0, 0 // lengths of the patterns of lower ranks, and of all so far
+	below := 0   // the length of the longest pattern of a lower rank
+	longest := 0 // the length of the longest pattern so far
 	for i, r := range ranked {
 		if i > 0 && r.rank != ranked[i-1].rank {
 			below = longest
@@ -52,10 +55,12 @@ func orderByRank(ranked []rankedRoute) (fits bool) {
 		route := &ranked[i]
 		route.Match = with(route.Match, func(m *routetable.Match) {
 			if m.PathPrefix != "" {
-				m.PathPrefix, m.PathRegex = "", regexp.QuoteMeta(strings.TrimSuffix(m.PathPrefix, "/"))+"(?:/.*)?"
+				m.PathRegex = regexp.QuoteMeta(strings.TrimSuffix(m.PathPrefix, "/")) + "(?:/.*)?"
+				m.PathPrefix = ""
 			}
 			if m.PathRegex != "" {
-				m.PathRegex = longerThan(below, `\B`+m.PathRegex) // \B matches before the first slash, and leaves the pattern without a literal prefix
+				// \B matches before the first slash, and leaves the pattern without a literal prefix.
+				m.PathRegex = longerThan(below, `\B`+m.PathRegex)
 				longest = max(longest, len(m.PathRegex))
 				fits = fits && match.CheckRegex(m.PathRegex) == ""
 			}

@@ -16,7 +16,10 @@ func (t *translation) redirect() {
 	for _, kind := range []struct {
 		name         string
 		code, newest int
-	}{{"temporal-redirect", http.StatusFound, http.StatusTemporaryRedirect}, {"permanent-redirect", http.StatusMovedPermanently, http.StatusPermanentRedirect}} {
+	}{
+		{"temporal-redirect", http.StatusFound, http.StatusTemporaryRedirect},
+		{"permanent-redirect", http.StatusMovedPermanently, http.StatusPermanentRedirect},
+	} {
 		to := t.of.own(kind.name)
 		if to == "" {
 			continue
@@ -65,11 +68,15 @@ func (t *translation) redirectRewritten(subject, target, pattern string, code in
 	}
 	to := &routetable.Redirect{Status: code}
 	rest := strings.NewReplacer("$scheme://", "//", "$http_host", "$host").Replace(target)
-	if scheme, afterScheme, isURL := strings.Cut(rest, "//"); isURL && slices.Contains([]string{"", "http:", "https:"}, scheme) {
+	scheme, afterScheme, isURL := strings.Cut(rest, "//")
+	if isURL && slices.Contains([]string{"", "http:", "https:"}, scheme) {
 		afterScheme = strings.TrimPrefix(afterScheme, "$host")
 		end := strings.IndexAny(afterScheme+"/", "/$?#")
 		u := url.URL{Host: afterScheme[:end]}
-		to.Scheme, to.Host, to.Port, rest = strings.TrimSuffix(scheme, ":"), u.Hostname(), parseNumber(u.Port()), afterScheme[end:]
+		to.Scheme = strings.TrimSuffix(scheme, ":")
+		to.Host = u.Hostname()
+		to.Port = parseNumber(u.Port())
+		rest = afterScheme[end:]
 	}
 	if strings.ContainsAny(rest, "?#") || (dropsQuery && !strings.Contains(rest, "$")) {
 		if !dropsQuery {
@@ -94,20 +101,22 @@ func (t *translation) redirectRewritten(subject, target, pattern string, code in
 // redirectRoot redirects requests for / of the host.
 func (t *translation) redirectRoot() {
 	to := t.of.own("app-root")
+	isOwnRoot := func(l *location) bool { return l.share == t.share && l.path == "/" }
 	switch {
 	case to == "":
 		return
 	case !strings.HasPrefix(to, "/"):
 		t.of.ignore("app-root", "expected a path, got %q", to)
 		return
-	case t.isGuest() && !slices.ContainsFunc(t.server.locations, func(l *location) bool { return l.share == t.share && l.path == "/" }):
+	case t.isGuest() && !slices.ContainsFunc(t.server.locations, isOwnRoot):
 		t.of.tell("app-root", "namespace %s owns the host %s, so / is not redirected", t.server.owner().namespace, t.server.host)
 		return
 	case !t.server.isFirst("root"):
 		return
 	}
 	r := t.bare()
-	r.Match, r.Listeners = []routetable.Match{{Path: "/"}}, t.listeners()
+	r.Match = []routetable.Match{{Path: "/"}}
+	r.Listeners = t.listeners()
 	location := "${request.scheme}://${request.authority}" + to
 	r.Respond = &routetable.Respond{Status: http.StatusFound, Headers: map[string]string{"location": location}}
 	t.addOne("root", r)
@@ -127,7 +136,8 @@ func (b *builder) addSlashRedirects(s *server) {
 	}
 	for _, l := range s.locations {
 		path, hasSlash := strings.CutSuffix(l.path, "/")
-		if !hasSlash || path == "" || isTaken[path] || l.share.hasPatterns {
+		isDirectory := hasSlash && path != ""
+		if !isDirectory || isTaken[path] || l.share.hasPatterns {
 			continue
 		}
 		isTaken[path] = true

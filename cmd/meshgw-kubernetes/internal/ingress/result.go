@@ -66,12 +66,20 @@ func (r *Result) Notes(refused map[string]string) (all []Noted) {
 		notes := slices.Clone(o.notes)
 		for _, route := range o.routes {
 			if why := refused["route/"+route]; why != "" {
-				notes = append(notes, Note{Subject: "route " + route, Message: "the mesh does not serve it: " + why, Impact: Unserved})
+				notes = append(notes, Note{
+					Subject: "route " + route,
+					Message: "the mesh does not serve it: " + why,
+					Impact:  Unserved,
+				})
 			}
 		}
 		for i, entry := range o.Spec.TLS {
 			if why := refused["secret/"+derive.TableName(r.region, o.Namespace, entry.SecretName, "cert")]; why != "" {
-				notes = append(notes, Note{Subject: fmt.Sprintf("spec.tls[%d]", i), Message: "the mesh does not use the certificate: " + why, Impact: Unserved})
+				notes = append(notes, Note{
+					Subject: fmt.Sprintf("spec.tls[%d]", i),
+					Message: "the mesh does not use the certificate: " + why,
+					Impact:  Unserved,
+				})
 			}
 		}
 		slices.SortStableFunc(notes, func(a, b Note) int {

@@ -30,12 +30,14 @@ func (b *builder) addRoutes(s *server) {
 	}
 	b.addBlocks(s)
 	b.addPassthrough(s)
-	if !slices.ContainsFunc(s.locations, (*location).takesAll) && (b.DefaultBackend != "" || slices.ContainsFunc(s.hosts(), b.hasWiderServer)) {
+	takesAll := slices.ContainsFunc(s.locations, (*location).takesAll)
+	if !takesAll && (b.DefaultBackend != "" || slices.ContainsFunc(s.hosts(), b.hasWiderServer)) {
 		b.addNotFound(s)
 	}
 	if s.www != "" {
 		r := b.hostRoute(s, "www")
-		r.Hosts, r.Redirect = []string{s.www}, &routetable.Redirect{Host: s.host, Status: b.redirectCode()}
+		r.Hosts = []string{s.www}
+		r.Redirect = &routetable.Redirect{Host: s.host, Status: b.redirectCode()}
 		b.plan.AddRoute(s.owner().namespace, r)
 	}
 }
@@ -54,7 +56,9 @@ func (b *builder) translateLocations(s *server) bool {
 		if t.checkPath() {
 			t.translate()
 			// The table compares headers before creation times, so a header must not decide between patterns of equal length.
-			s.needsRanks = s.needsRanks || ((t.canary != nil || l.of.isOn("enable-cors", false)) && len(s.equalPatterns(l)) > 0)
+			if !s.needsRanks && (t.canary != nil || l.of.isOn("enable-cors", false)) {
+				s.needsRanks = len(s.equalPatterns(l)) > 0
+			}
 		}
 	}
 	fits := !s.needsRanks || orderByRank(s.routes)
@@ -68,7 +72,8 @@ func (b *builder) closeHost(s *server) {
 		o.report(Closed, "host "+s.host, "the host has too many or too long paths to try them in the order of nginx")
 	}
 	r := b.hostRoute(s, "closed")
-	r.Created, r.Respond = beforeIngresses(0), closedResponse()
+	r.Created = beforeIngresses(0)
+	r.Respond = closedResponse()
 	s.routes = []rankedRoute{{Route: r, share: s.owner()}}
 }
 
@@ -132,7 +137,8 @@ func (b *builder) hostRoute(s *server, kind string) routetable.Route {
 		EncodedSlashes: encodedSlashes,
 	}
 	added := b.withoutIngress(s).addedHeaders()
-	if added != nil && firstError(&routetable.Route{Name: "headers", Respond: closedResponse(), ResponseHeaders: added}) == "" {
+	probe := &routetable.Route{Name: "headers", Respond: closedResponse(), ResponseHeaders: added}
+	if added != nil && firstError(probe) == "" {
 		r.ResponseHeaders = added
 	}
 	return r

@@ -20,9 +20,11 @@ type server struct {
 	www       string   // the host that is redirected to this host, if any
 	shares    []*share // by namespace, the owner first
 	locations []*location
-	fallback  *location // for requests that match no location
+	fallback  *location // takes the requests that match no location
 
-	clientCA, clientCRL string // as the table refers to them; empty if clients need no certificate
+	// clientCA and clientCRL are the table's references to these secrets. They are empty if clients need no
+	// certificate.
+	clientCA, clientCRL string
 
 	isPassthrough bool // TLS ends at a Service
 
@@ -40,7 +42,7 @@ type location struct {
 	kind    networkingv1.PathType               // Exact or Prefix
 	service *networkingv1.IngressServiceBackend // nil if the backend is not a Service
 	canary  *location                           // receives a share of the requests
-	number  int                                 // its position in the Ingress, which is used in the route's name
+	number  int                                 // the position in the Ingress, which is used in the route's name
 }
 
 // addServers adds the Ingresses that are not canaries, the oldest first.
@@ -61,12 +63,13 @@ func (b *builder) addServers() {
 			}
 		}
 	}
-	if b.servers[anyHost] == nil { // for the health check and the default backend
+	if b.servers[anyHost] == nil { // the health check and the default backend need this server
 		b.servers[anyHost] = &server{host: anyHost}
 	}
 	isServer := func(name string) bool { return b.servers[name] != nil }
 	for _, s := range b.servers {
-		if s.fallback != nil && !slices.ContainsFunc(s.locations, func(l *location) bool { return l.path == "/" && l.kind != networkingv1.PathTypeExact }) {
+		isRootPrefix := func(l *location) bool { return l.path == "/" && l.kind != networkingv1.PathTypeExact }
+		if s.fallback != nil && !slices.ContainsFunc(s.locations, isRootPrefix) {
 			s.add(s.fallback)
 		}
 		for _, l := range s.locations {
@@ -125,12 +128,13 @@ func (b *builder) addRule(s *server, o *object, rule networkingv1.IngressRule) {
 // addOtherNames adds the aliases of a host and the name that redirects to it. A name belongs to the oldest Ingress that uses it.
 func (b *builder) addOtherNames(s *server, o *object) {
 	claim := func(annotation, name string) bool {
+		isOwnName := name == s.host || name == s.www || slices.Contains(s.aliases, name)
 		switch {
 		case s.owner().namespace != o.Namespace:
 			o.tell(annotation, "only namespace %s, which owns the host %s, can give it other names", s.owner().namespace, s.host)
 		case !routetable.IsHostPattern(name):
 			o.tell(annotation, `expected a host name or "*." and a host name, got %q`, name)
-		case b.otherNames[name] == o || name == s.host || name == s.www || slices.Contains(s.aliases, name):
+		case b.otherNames[name] == o || isOwnName:
 		case b.servers[name] != nil || b.otherNames[name] != nil:
 			o.ignore(annotation, "the name %s is already in use", name)
 		default:
@@ -192,7 +196,8 @@ func (b *builder) addCanaries() {
 }
 
 func (b *builder) attachCanary(canary *location, host string) {
-	switch o, l := canary.of, b.servers[host].find(canary); {
+	o := canary.of
+	switch l := b.servers[host].find(canary); {
 	case canary.service == nil:
 		o.tell("path "+canary.path, "only Services can be backends")
 	case l == nil:
@@ -202,7 +207,8 @@ func (b *builder) attachCanary(canary *location, host string) {
 	case l.canary != nil:
 		o.ignore("canary", "%s is already the canary for the path %s", l.canary.of.key(), canary.path)
 	default:
-		l.canary, canary.server = canary, l.server
+		l.canary = canary
+		canary.server = l.server
 	}
 }
 
@@ -226,7 +232,8 @@ func (o *object) location(path networkingv1.HTTPIngressPath) *location {
 	if l.path == "" {
 		l.path = "/"
 	}
-	if path.PathType != nil && *path.PathType == networkingv1.PathTypeExact { // ingress-nginx reads ImplementationSpecific as Prefix
+	// ingress-nginx reads ImplementationSpecific as Prefix.
+	if path.PathType != nil && *path.PathType == networkingv1.PathTypeExact {
 		l.kind = networkingv1.PathTypeExact
 	}
 	return l
@@ -261,5 +268,7 @@ func widerHosts(host string) (all []string) {
 
 // hasWiderServer reports whether requests that match no route of a host would fall through to another host.
 func (b *builder) hasWiderServer(host string) bool {
-	return slices.ContainsFunc(widerHosts(host), func(wider string) bool { return b.servers[wider] != nil || b.otherNames[wider] != nil })
+	return slices.ContainsFunc(widerHosts(host), func(wider string) bool {
+		return b.servers[wider] != nil || b.otherNames[wider] != nil
+	})
 }

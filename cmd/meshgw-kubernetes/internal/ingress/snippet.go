@@ -72,9 +72,15 @@ func (t *translation) checkAuthSnippet(text string) {
 	if err != nil {
 		t.close(subject, "%v", err)
 	}
+	sentHeaders := []string{
+		"x-forwarded-host", "x-forwarded-method", "x-forwarded-uri", "x-forwarded-proto", "x-forwarded-for",
+		"x-original-url", "x-original-method",
+	}
 	for _, d := range all {
-		isSent := d.name == "proxy_set_header" && len(d.args) == 2 && strings.HasPrefix(d.args[1], "$") &&
-			slices.Contains([]string{"x-forwarded-host", "x-forwarded-method", "x-forwarded-uri", "x-forwarded-proto", "x-forwarded-for", "x-original-url", "x-original-method"}, strings.ToLower(d.args[0]))
+		isSent := d.name == "proxy_set_header" &&
+			len(d.args) == 2 &&
+			strings.HasPrefix(d.args[1], "$") &&
+			slices.Contains(sentHeaders, strings.ToLower(d.args[0]))
 		if !isSent && !isNeedless(d.name) {
 			t.close(subject, "%s is not translated", d)
 		}
@@ -91,7 +97,8 @@ func (t *translation) runSnippet(from snippet) {
 		return
 	}
 	all = t.joinAddedHeaders(from, t.runAccessRules(from, all))
-	isLater := func(d directive) bool { return d.name == "location" || d.name == "rewrite" } // these directives depend on the other directives
+	// These directives depend on the other directives, so they run last.
+	isLater := func(d directive) bool { return d.name == "location" || d.name == "rewrite" }
 	for _, d := range all {
 		if !isLater(d) {
 			t.run(from, d)
@@ -123,7 +130,8 @@ func (t *translation) runAccessRules(from snippet, all []directive) []directive 
 			denied = append(denied, d.args[0])
 		}
 	}
-	if (len(allowed)+len(denied) == 0 && !deniesRest) || t.route.Allow != nil || t.of.own("satisfy") == "any" {
+	hasRules := len(allowed)+len(denied) > 0 || deniesRest
+	if !hasRules || t.route.Allow != nil || t.of.own("satisfy") == "any" {
 		return all
 	}
 	if deniesRest && len(allowed) == 0 {
@@ -159,7 +167,12 @@ func (t *translation) joinAddedHeaders(from snippet, all []directive) (out []dir
 
 // addsHeader reports whether a directive is a valid add_header with a value.
 func (d directive) addsHeader() bool {
-	return d.name == "add_header" && (len(d.args) == 2 || (len(d.args) == 3 && d.args[2] == "always")) && d.args[1] != ""
+	return d.name == "add_header" && d.hasHeaderArgs() && d.args[1] != ""
+}
+
+// hasHeaderArgs reports whether the arguments have the form of add_header: a name, a value, and optionally "always".
+func (d directive) hasHeaderArgs() bool {
+	return len(d.args) == 2 || (len(d.args) == 3 && d.args[2] == "always")
 }
 
 // run translates a directive.
@@ -181,13 +194,14 @@ func (t *translation) run(from snippet, d directive) {
 	case "more_clear_input_headers":
 		done = clearAll(d.args, t.setRequest)
 	case "add_header":
-		done = (len(d.args) == 2 || (len(d.args) == 3 && d.args[2] == "always")) && t.setAll([]string{d.args[0] + ": " + d.args[1]}, t.addResponse)
+		done = d.hasHeaderArgs() && t.setAll([]string{d.args[0] + ": " + d.args[1]}, t.addResponse)
 	case "proxy_set_header", "grpc_set_header":
 		done = len(d.args) == 2 && t.setForService(d.args[0], d.args[1])
 	case "auth_request_set": // see setForService
 		done = len(d.args) == 2 && strings.HasPrefix(d.args[1], "$upstream_http_")
 		if done {
-			t.authVariables = append(t.authVariables, [2]string{d.args[0], strings.ReplaceAll(strings.TrimPrefix(d.args[1], "$upstream_http_"), "_", "-")})
+			header := strings.ReplaceAll(strings.TrimPrefix(d.args[1], "$upstream_http_"), "_", "-")
+			t.authVariables = append(t.authVariables, [2]string{d.args[0], header})
 		}
 	case "return":
 		done = t.returns(d.args)
@@ -242,22 +256,30 @@ func (t *translation) setLimit(name, value string) bool {
 
 // isSetPerLocation reports whether ingress-nginx writes a directive into every location, which overrides the enclosing blocks.
 func isSetPerLocation(name string) bool {
-	return hasAnyPrefix(name, "client_max_body_size", "proxy_read_timeout", "proxy_send_timeout", "proxy_connect_timeout", "proxy_next_upstream", "proxy_redirect", "proxy_cookie_domain", "proxy_cookie_path")
+	return hasAnyPrefix(name,
+		"client_max_body_size", "proxy_read_timeout", "proxy_send_timeout", "proxy_connect_timeout",
+		"proxy_next_upstream", "proxy_redirect", "proxy_cookie_domain", "proxy_cookie_path")
 }
 
 // isDefinition reports whether a directive of the http block only defines something that other directives can use.
 func isDefinition(name string) bool {
-	return slices.Contains([]string{"map", "geo", "geoip2", "split_clients", "upstream", "limit_req_zone", "limit_conn_zone", "lua_shared_dict"}, name) || strings.HasPrefix(name, "proxy_cache_") ||
-		strings.Contains(name, "_hash_")
+	names := []string{
+		"map", "geo", "geoip2", "split_clients", "upstream", "limit_req_zone", "limit_conn_zone", "lua_shared_dict",
+	}
+	return slices.Contains(names, name) || strings.HasPrefix(name, "proxy_cache_") || strings.Contains(name, "_hash_")
 }
 
 // isNeedless reports whether a directive tunes nginx without changing responses.
 func isNeedless(name string) bool {
 	return hasAnyPrefix(name,
-		"proxy_buffer", "proxy_busy_buffers", "proxy_max_temp", "proxy_temp", "proxy_request_buffering", "client_header_buffer", "large_client_header", "client_body_buffer", "client_body_temp",
-		"http2_", "keepalive_", "send_timeout", "client_header_timeout", "client_body_timeout", "ssl_session", "ssl_buffer", "ssl_stapling", "tcp_no", "sendfile", "chunked_transfer",
-		"ignore_invalid_headers", "access_log", "error_log", "log_", "rewrite_log", "proxy_http_version", "proxy_pass_header", "proxy_headers_hash", "proxy_ssl_server_name",
-		"proxy_ssl_session", "proxy_socket_keepalive", "grpc_socket_keepalive", "grpc_buffer", "fastcgi_buffer", "fastcgi_read_timeout", "server_tokens", "lingering_", "reset_timedout", "resolver",
+		"proxy_buffer", "proxy_busy_buffers", "proxy_max_temp", "proxy_temp", "proxy_request_buffering",
+		"client_header_buffer", "large_client_header", "client_body_buffer", "client_body_temp",
+		"http2_", "keepalive_", "send_timeout", "client_header_timeout", "client_body_timeout",
+		"ssl_session", "ssl_buffer", "ssl_stapling", "tcp_no", "sendfile", "chunked_transfer",
+		"ignore_invalid_headers", "access_log", "error_log", "log_", "rewrite_log",
+		"proxy_http_version", "proxy_pass_header", "proxy_headers_hash", "proxy_ssl_server_name",
+		"proxy_ssl_session", "proxy_socket_keepalive", "grpc_socket_keepalive", "grpc_buffer", "fastcgi_buffer",
+		"fastcgi_read_timeout", "server_tokens", "lingering_", "reset_timedout", "resolver",
 		"opentelemetry", "opentracing", "output_buffers", "gzip_")
 }
 
@@ -270,9 +292,12 @@ func isHarmless(d directive) bool {
 		return len(d.args) > 0 && !hasAnyPrefix(d.args[0], "$proxy_", "$args")
 	}
 	return isNeedless(d.name) || isSetPerLocation(d.name) || hasAnyPrefix(d.name,
-		"expires", "etag", "gzip", "gunzip", "brotli", "sub_filter", "subs_filter", "add_header", "more_set_headers", "more_clear_headers", "proxy_cache", "proxy_no_cache", "proxy_ignore_",
-		"proxy_hide_header", "proxy_cookie", "proxy_intercept_errors", "proxy_force_ranges", "proxy_ssl_name", "grpc_read_timeout", "grpc_send_timeout", "grpc_connect_timeout", "grpc_next_upstream",
-		"underscores_in_headers", "charset", "types", "error_page", "default_type", "limit_rate", "add_trailer", "absolute_redirect", "port_in_redirect", "server_name_in_redirect", "set_real_ip_from", "real_ip_")
+		"expires", "etag", "gzip", "gunzip", "brotli", "sub_filter", "subs_filter", "add_header",
+		"more_set_headers", "more_clear_headers", "proxy_cache", "proxy_no_cache", "proxy_ignore_",
+		"proxy_hide_header", "proxy_cookie", "proxy_intercept_errors", "proxy_force_ranges", "proxy_ssl_name",
+		"grpc_read_timeout", "grpc_send_timeout", "grpc_connect_timeout", "grpc_next_upstream",
+		"underscores_in_headers", "charset", "types", "error_page", "default_type", "limit_rate", "add_trailer",
+		"absolute_redirect", "port_in_redirect", "server_name_in_redirect", "set_real_ip_from", "real_ip_")
 }
 
 // setAll sets headers that are written as NAME: VALUE. It returns false if it cannot.
@@ -289,7 +314,8 @@ func (t *translation) setAll(fields []string, set func(name, value string)) bool
 }
 
 func clearAll(names []string, set func(name, value string)) bool {
-	if slices.ContainsFunc(names, func(n string) bool { return strings.ContainsAny(n, "-*") && (n[0] == '-' || strings.Contains(n, "*")) }) {
+	isOptionOrPattern := func(name string) bool { return strings.HasPrefix(name, "-") || strings.Contains(name, "*") }
+	if slices.ContainsFunc(names, isOptionOrPattern) {
 		return false
 	}
 	for _, name := range names {

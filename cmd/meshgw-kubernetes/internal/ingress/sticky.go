@@ -21,7 +21,8 @@ func (t *translation) sticky() *routetable.Sticky {
 	}
 	age := t.of.number("session-cookie-max-age", t.of.number("session-cookie-expires", 0))
 	out := &routetable.Sticky{Cookie: t.cookieName(), MaxAge: routetable.Duration(time.Duration(age) * time.Second), SameSite: "omit"}
-	if same := strings.ToLower(t.of.own("session-cookie-samesite")); slices.Contains([]string{"lax", "strict", "none"}, same) {
+	same := strings.ToLower(t.of.own("session-cookie-samesite"))
+	if slices.Contains([]string{"lax", "strict", "none"}, same) {
 		out.SameSite = same
 	}
 	// Browsers reject a path or a domain for a __Host- cookie.
@@ -31,7 +32,8 @@ func (t *translation) sticky() *routetable.Sticky {
 	scoped := *out
 	scoped.Domain = t.of.own("session-cookie-domain")
 	scoped.Path = cmp.Or(t.of.own("session-cookie-path"), t.cookiePath())
-	if problems := routetable.ValidateObject(&routetable.Upstream{Name: "sticky", Balance: &routetable.Balance{Sticky: &scoped}}).Errors(); len(problems) > 0 {
+	probe := &routetable.Upstream{Name: "sticky", Balance: &routetable.Balance{Sticky: &scoped}}
+	if problems := routetable.ValidateObject(probe).Errors(); len(problems) > 0 {
 		t.of.tell("affinity", "the cookie has the path / and no domain (%s)", problems[0].Message)
 		return out
 	}

@@ -30,12 +30,14 @@ type tcpService struct {
 // parseTCPService reads an entry such as "5432": "shop/db:5432:PROXY:PROXY".
 func parseTCPService(key, value string) (s tcpService, err error) {
 	port, err := strconv.ParseUint(key, 10, 16)
-	if err != nil || port == 0 || port == httpPort || port == httpsPort || strconv.FormatUint(port, 10) != key {
+	isReserved := port == 0 || port == httpPort || port == httpsPort
+	if err != nil || isReserved || strconv.FormatUint(port, 10) != key {
 		return s, fmt.Errorf("expected a port other than %d and %d as the key", httpPort, httpsPort)
 	}
 	fields := strings.Split(strings.TrimSpace(value), ":")
 	namespace, name, _ := strings.Cut(fields[0], "/")
-	if len(fields) < 2 || len(fields) > 4 || namespace == "" || name == "" || fields[1] == "" {
+	hasFields := len(fields) >= 2 && len(fields) <= 4 && fields[1] != ""
+	if !hasFields || namespace == "" || name == "" {
 		return s, fmt.Errorf("expected NAMESPACE/SERVICE:PORT[:PROXY[:PROXY]], got %q", value)
 	}
 	s = tcpService{port: int32(port), namespace: namespace, backend: networkingv1.IngressServiceBackend{Name: name}}
@@ -58,12 +60,17 @@ func (b *builder) addTCPServices(c *Cluster) (ports []corev1.ServicePort, notes 
 	}
 	found := b.configMaps[b.TCPServices]
 	if found == nil {
-		return nil, []Note{{"--tcp-services-configmap", "there is no ConfigMap " + b.TCPServices + ", so no TCP port is open", Unserved}}
+		why := "there is no ConfigMap " + b.TCPServices + ", so no TCP port is open"
+		return nil, []Note{{"--tcp-services-configmap", why, Unserved}}
 	}
 	idle, ok := parseTimeout(b.config.value("proxy-stream-timeout", "600s"))
 	if !ok {
 		idle = 10 * time.Minute
-		notes = append(notes, Note{b.config.subject("proxy-stream-timeout"), "expected a time such as 600s, so idle connections are closed after 10 minutes", Different})
+		notes = append(notes, Note{
+			b.config.subject("proxy-stream-timeout"),
+			"expected a time such as 600s, so idle connections are closed after 10 minutes",
+			Different,
+		})
 	}
 	used := b.UsedPorts(c.Services)
 	maps.Copy(used, b.UsedPorts(b.plan.Services))
@@ -75,12 +82,21 @@ func (b *builder) addTCPServices(c *Cluster) (ports []corev1.ServicePort, notes 
 			continue
 		}
 		target := b.plan.TargetOf(b.existingService(), s.port, used)
-		ports = append(ports, corev1.ServicePort{Name: "tcp-" + key, Protocol: corev1.ProtocolTCP, Port: s.port, TargetPort: intstr.FromInt32(target)})
+		ports = append(ports, corev1.ServicePort{
+			Name:       "tcp-" + key,
+			Protocol:   corev1.ProtocolTCP,
+			Port:       s.port,
+			TargetPort: intstr.FromInt32(target),
+		})
 		for _, n := range b.addTCPService(&s, target, idle) {
 			notes = append(notes, Note{subject, n.Message + ", so connections are closed", Unserved})
 		}
 		if s.readsProxy {
-			notes = append(notes, Note{subject, "set proxy_protocol on the nodes to the networks of the load balancer; it applies to all ports", NodeSetting})
+			notes = append(notes, Note{
+				subject,
+				"set proxy_protocol on the nodes to the networks of the load balancer; it applies to all ports",
+				NodeSetting,
+			})
 		}
 	}
 	return ports, notes
@@ -99,11 +115,12 @@ func (b *builder) addTCPService(s *tcpService, target int32, idle time.Duration)
 		Protocol:   derive.TCP,
 		PublicPort: int(s.port),
 	})
+	upstream := b.addTCPUpstream(name, &location{of: standIn, service: &s.backend}, s.proxyProtocol)
 	b.plan.AddRoute("", routetable.Route{
 		Name:      name,
 		Listeners: []string{listener},
 		Timeouts:  &routetable.Timeouts{Idle: new(routetable.Duration(idle))},
-		Split:     []routetable.Split{{Upstream: b.addTCPUpstream(name, &location{of: standIn, service: &s.backend}, s.proxyProtocol), Weight: 1}},
+		Split:     []routetable.Split{{Upstream: upstream, Weight: 1}},
 	})
 	return slices.DeleteFunc(standIn.notes, func(n Note) bool { return n.Impact < Different })
 }

@@ -80,7 +80,8 @@ func (t *translation) size(name, otherwise string) *routetable.Bytes {
 // parseSize reads a size as nginx writes it, such as 8m.
 func parseSize(text string) (int64, bool) {
 	digits := strings.TrimRight(strings.ToLower(text), "bkmg")
-	shift := map[string]int{"k": 10, "m": 20, "g": 30}[strings.TrimSuffix(strings.ToLower(text)[len(digits):], "b")]
+	unit := strings.TrimSuffix(strings.ToLower(text)[len(digits):], "b")
+	shift := map[string]int{"k": 10, "m": 20, "g": 30}[unit]
 	n, err := strconv.ParseInt(digits, 10, 64-shift)
 	return n << shift, err == nil && n >= 0
 }
@@ -143,7 +144,8 @@ func (t *translation) mirror() {
 		return
 	}
 	u, err := url.Parse(strings.TrimSuffix(target, "$request_uri"))
-	if err != nil || !slices.Contains([]string{"http", "https"}, u.Scheme) || strings.Contains(target[:max(0, len(target)-len("$request_uri"))], "$") {
+	hasVariable := strings.Contains(target[:max(0, len(target)-len("$request_uri"))], "$")
+	if err != nil || !slices.Contains([]string{"http", "https"}, u.Scheme) || hasVariable {
 		t.of.tell("mirror-target", "expected a URL such as https://test.example.com$request_uri, got %q", target)
 		return
 	}

@@ -16,7 +16,7 @@ import (
 type translation struct {
 	*builder
 	*location
-	route      routetable.Route // for all requests to the location
+	route      routetable.Route // the route for all requests to the location
 	isClosed   bool             // a setting that may control access could not be translated
 	rank       rank
 	cors       *corsRule      // nil without CORS
@@ -167,7 +167,10 @@ func (t *translation) hasCanary() bool {
 		return false
 	}
 	key := t.canary.of.Namespace + "/" + t.canary.service.Name
-	if service := t.services[key]; !t.IsPart && (service == nil || (service.Spec.Type != corev1.ServiceTypeExternalName && portOf(service, t.canary) == nil)) {
+	service := t.services[key]
+	isMissing := service == nil ||
+		(service.Spec.Type != corev1.ServiceTypeExternalName && portOf(service, t.canary) == nil)
+	if !t.IsPart && isMissing {
 		t.canary.of.ignore("canary", "there is no Service %s with the port %s, so the canary gets no requests", key, portName(t.canary))
 	}
 	return t.IsPart || t.hasEndpoints(t.canary)
@@ -222,7 +225,8 @@ func (t *translation) addValid(kind string, r routetable.Route) bool {
 func with(all []routetable.Match, add func(*routetable.Match)) []routetable.Match {
 	out := slices.Clone(all)
 	for i := range out {
-		out[i].Headers, out[i].Cookies = slices.Clone(out[i].Headers), slices.Clone(out[i].Cookies)
+		out[i].Headers = slices.Clone(out[i].Headers)
+		out[i].Cookies = slices.Clone(out[i].Cookies)
 		add(&out[i])
 	}
 	return out
@@ -300,19 +304,22 @@ func (t *translation) redirectsToHTTPS() bool {
 
 func (t *translation) addRedirectToHTTPS(kind string, served routetable.Route) {
 	r := t.bare()
-	r.Listeners, r.Redirect = []string{t.listener(httpPort)}, &routetable.Redirect{Scheme: "https", Status: t.redirectCode()}
+	r.Listeners = []string{t.listener(httpPort)}
+	r.Redirect = &routetable.Redirect{Scheme: "https", Status: t.redirectCode()}
 	t.addOne(subKind(kind, "http"), r)
 	if t.config.isOn("use-forwarded-headers", false) { // a proxy in front may have ended TLS
 		served = t.overHTTP(served)
 		served.Match = with(served.Match, func(m *routetable.Match) {
-			m.Headers = append(m.Headers, routetable.NameValue{Name: "x-forwarded-proto", Value: "https", IgnoreCase: true})
+			isHTTPS := routetable.NameValue{Name: "x-forwarded-proto", Value: "https", IgnoreCase: true}
+			m.Headers = append(m.Headers, isHTTPS)
 		})
 		t.add(subKind(kind, "forwarded"), served)
 	}
 }
 
 func (b *builder) redirectCode() int {
-	if code, err := strconv.Atoi(b.config.value("http-redirect-code", "")); err == nil && slices.Contains([]int{301, 302, 307, 308}, code) {
+	code, err := strconv.Atoi(b.config.value("http-redirect-code", ""))
+	if err == nil && slices.Contains([]int{301, 302, 307, 308}, code) {
 		return code
 	}
 	return http.StatusPermanentRedirect

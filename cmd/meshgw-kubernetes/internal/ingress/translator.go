@@ -37,8 +37,8 @@ type Cluster struct {
 // Translator translates Ingresses. It is not safe for concurrent use.
 type Translator struct {
 	Settings
-	lastConfig *corev1.ConfigMap  // as last seen
-	selfSigned *certificates.Pair // for hosts without a certificate
+	lastConfig *corev1.ConfigMap  // the ConfigMap as it was last seen
+	selfSigned *certificates.Pair // the certificate for hosts that have none
 }
 
 // object is an Ingress that is served.

@@ -47,8 +47,9 @@ func (t *translation) send() {
 // setHost sets the host that the Service gets. It returns false if it would depend on the request.
 func (t *translation) setHost(text string) bool {
 	host, ok := t.expand(text)
+	isClientsHost := func(v string) bool { return v == "${request.host}" || v == "${request.authority}" }
 	switch {
-	case slices.ContainsFunc([]string{host, text}, func(v string) bool { return v == "${request.host}" || v == "${request.authority}" }): // as without a rewrite
+	case isClientsHost(host) || isClientsHost(text): // the Service gets this host without a rewrite
 		return true
 	case !ok || strings.Contains(host, "${"):
 		return false
@@ -119,7 +120,8 @@ func (t *translation) endpoint(l *location, scheme string) string {
 		l.of.report(Closed, "path "+l.path, "Service %s has no TCP port %s", key, portName(l))
 		return ""
 	}
-	if l.of.isOn("service-upstream", false) && service.Spec.ClusterIP != "" && service.Spec.ClusterIP != corev1.ClusterIPNone {
+	hasClusterIP := service.Spec.ClusterIP != "" && service.Spec.ClusterIP != corev1.ClusterIPNone
+	if l.of.isOn("service-upstream", false) && hasClusterIP {
 		return scheme + "://" + net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(int(port.Port)))
 	}
 	return "set+" + scheme + "://" + t.addSet(service, port)
@@ -130,7 +132,10 @@ func (t *translation) endpoint(l *location, scheme string) string {
 func portOf(service *corev1.Service, l *location) *corev1.ServicePort {
 	name := portName(l)
 	i := slices.IndexFunc(service.Spec.Ports, func(p corev1.ServicePort) bool {
-		return derive.IsTCP(&p) && (strconv.Itoa(int(p.Port)) == name || p.Name == name || p.TargetPort.String() == name)
+		if !derive.IsTCP(&p) {
+			return false
+		}
+		return strconv.Itoa(int(p.Port)) == name || p.Name == name || p.TargetPort.String() == name
 	})
 	if i < 0 {
 		return nil
@@ -141,7 +146,8 @@ func portOf(service *corev1.Service, l *location) *corev1.ServicePort {
 // addSet adds the endpoint set for a port of a Service, and returns its name.
 func (b *builder) addSet(service *corev1.Service, port *corev1.ServicePort) string {
 	set := derive.TableName(b.Region, service.Namespace, service.Name, strconv.Itoa(int(port.Port)))
-	b.plan.AddSet(service.Namespace, set, derive.Addresses(service, b.slices[service.Namespace+"/"+service.Name], port.Name))
+	addresses := derive.Addresses(service, b.slices[service.Namespace+"/"+service.Name], port.Name)
+	b.plan.AddSet(service.Namespace, set, addresses)
 	return set
 }
 
@@ -159,7 +165,10 @@ func (b *builder) hasEndpoints(l *location) bool {
 // itself.
 func (t *translation) externalEndpoint(l *location, service *corev1.Service, scheme string) string {
 	host := strings.TrimSuffix(service.Spec.ExternalName, ".")
-	if ip := net.ParseIP(host); strings.EqualFold(host, "localhost") || strings.HasSuffix(strings.ToLower(host), ".localhost") || (ip != nil && (ip.IsLoopback() || ip.IsUnspecified() || ip.IsLinkLocalUnicast())) {
+	ip := net.ParseIP(host)
+	isLocalName := strings.EqualFold(host, "localhost") || strings.HasSuffix(strings.ToLower(host), ".localhost")
+	isLocalAddress := ip != nil && (ip.IsLoopback() || ip.IsUnspecified() || ip.IsLinkLocalUnicast())
+	if isLocalName || isLocalAddress {
 		l.of.report(Closed, "path "+l.path, "Service %s/%s leads to %s, which is the node itself", service.Namespace, service.Name, host)
 		return ""
 	}
@@ -179,7 +188,8 @@ func (t *translation) externalEndpoint(l *location, service *corev1.Service, sch
 // protocol sets how an upstream speaks to its endpoints, and returns the scheme of their URL.
 func (t *translation) protocol(u *routetable.Upstream, l *location) (scheme string) {
 	protocol := strings.ToUpper(t.of.text("backend-protocol", "HTTP"))
-	if t.of.isOn("ssl-passthrough", false) && protocol == "HTTP" { // as in ingress-nginx, also without --enable-ssl-passthrough
+	// As in ingress-nginx, the annotation has this effect even without --enable-ssl-passthrough.
+	if t.of.isOn("ssl-passthrough", false) && protocol == "HTTP" {
 		protocol = "HTTPS"
 	}
 	switch protocol {
@@ -223,12 +233,15 @@ func (t *translation) upstreamTLS(l *location) *routetable.UpstreamTLS {
 	} else {
 		tls.InsecureSkipVerify = true
 	}
-	if cert, key := secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey]; len(cert) > 0 && len(key) > 0 {
+	cert := secret.Data[corev1.TLSCertKey]
+	key := secret.Data[corev1.TLSPrivateKeyKey]
+	if len(cert) > 0 && len(key) > 0 {
 		if err := t.Checker.Check(secret); err != nil {
 			t.close("proxy-ssl-secret", "%v", err)
 			return nil
 		}
-		tls.Cert, tls.Key = t.addSecret(secret, "cert", string(cert)), t.addSecret(secret, "key", string(key))
+		tls.Cert = t.addSecret(secret, "cert", string(cert))
+		tls.Key = t.addSecret(secret, "key", string(key))
 	}
 	return tls
 }

@@ -12,7 +12,8 @@ func (t *translation) expand(text string) (out string, ok bool) {
 			return out, true
 		}
 		name := ""
-		if inner, after, isClosed := strings.Cut(strings.TrimPrefix(rest, "{"), "}"); strings.HasPrefix(rest, "{") && isClosed {
+		inner, after, isClosed := strings.Cut(strings.TrimPrefix(rest, "{"), "}")
+		if strings.HasPrefix(rest, "{") && isClosed {
 			name = inner
 			text = after
 		} else {

@@ -147,7 +147,8 @@ func (m *Mesh) compare(ctx context.Context) error {
 func nodeBefore(all *api.Mesh, release string) string {
 	bound := utilversion.MustParseMajorMinor(release)
 	for _, member := range all.Members {
-		if v, err := utilversion.ParseMajorMinor(member.Node.Version); err == nil && v.LessThan(bound) && member.Status == api.MemberAlive {
+		v, err := utilversion.ParseMajorMinor(member.Node.Version)
+		if err == nil && v.LessThan(bound) && member.Status == api.MemberAlive {
 			return member.Node.Name
 		}
 	}

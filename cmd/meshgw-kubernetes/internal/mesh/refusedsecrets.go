@@ -14,7 +14,9 @@ func withoutRefusedSecrets(spec *routetable.Spec, refused map[string]string) *ro
 	if len(refused) == 0 {
 		return spec
 	}
-	isRefused := func(reference string) bool { return refused[strings.Replace(reference, "secret:", "secret/", 1)] != "" }
+	isRefused := func(reference string) bool {
+		return refused[strings.Replace(reference, "secret:", "secret/", 1)] != ""
+	}
 	isUnusable := func(c routetable.CertificateFiles) bool { return isRefused(c.Cert) || isRefused(c.Key) }
 	out := *spec
 	out.Listeners = slices.Clone(spec.Listeners)
@@ -24,7 +26,9 @@ func withoutRefusedSecrets(spec *routetable.Spec, refused map[string]string) *ro
 		}
 		tls := *l.TLS
 		tls.Certificates = slices.DeleteFunc(slices.Clone(tls.Certificates), isUnusable)
-		tls.HostCertificates, tls.HostClientCAs, tls.HostClientCRLs = maps.Clone(tls.HostCertificates), maps.Clone(tls.HostClientCAs), maps.Clone(tls.HostClientCRLs)
+		tls.HostCertificates = maps.Clone(tls.HostCertificates)
+		tls.HostClientCAs = maps.Clone(tls.HostClientCAs)
+		tls.HostClientCRLs = maps.Clone(tls.HostClientCRLs)
 		for host, all := range tls.HostCertificates {
 			tls.HostCertificates[host] = slices.DeleteFunc(slices.Clone(all), isUnusable)
 			if len(tls.HostCertificates[host]) == 0 {
@@ -32,7 +36,8 @@ func withoutRefusedSecrets(spec *routetable.Spec, refused map[string]string) *ro
 			}
 		}
 		for host, ca := range tls.HostClientCAs {
-			if isRefused(ca) || isRefused(tls.HostClientCRLs[host]) { // routes that need a client certificate then reject every client
+			if isRefused(ca) || isRefused(tls.HostClientCRLs[host]) {
+				// The routes that need a client certificate then reject every client.
 				tls.HostClientCAs[host] = routetable.NoClientCA
 				delete(tls.HostClientCRLs, host)
 			}
@@ -41,7 +46,8 @@ func withoutRefusedSecrets(spec *routetable.Spec, refused map[string]string) *ro
 			tls.ClientCA = ""
 			tls.ClientCRL = ""
 		}
-		if len(tls.Certificates)+len(tls.HostCertificates) > 0 { // otherwise the mesh reports the missing secret for the listener
+		// Without any certificate, the listener stays unchanged, and the mesh reports its missing secret.
+		if len(tls.Certificates)+len(tls.HostCertificates) > 0 {
 			out.Listeners[i].TLS = &tls
 		}
 	}

@@ -58,10 +58,22 @@ func New() *Monitor {
 	m.lastSync = gauge("last_sync_timestamp_seconds", "Unix time at which this replica last brought the mesh up to date.")
 	m.routes = gauge("routes", "Routes that the leader has made of the cluster's objects.")
 	m.refused = gauge("refused_objects", "Routes, listeners, secrets and endpoint sets that the mesh has refused.")
-	m.ingresses = add.NewGaugeVec(prometheus.GaugeOpts{Name: prefix + "ingresses", Help: "Ingresses, by how they are served compared with ingress-nginx."}, []string{"state"})
-	m.syncs = add.NewCounterVec(prometheus.CounterOpts{Name: prefix + "syncs_total", Help: "Attempts to bring the mesh up to date, by result."}, []string{"result"})
-	m.writeErrors = add.NewCounterVec(prometheus.CounterOpts{Name: prefix + "cluster_write_errors_total", Help: "Rounds in which a Service or a status could not be written."}, []string{"kind"})
-	m.duration = add.NewHistogram(prometheus.HistogramOpts{Name: prefix + "sync_duration_seconds", Help: "Time to translate the cluster's objects and write them to the mesh."})
+	m.ingresses = add.NewGaugeVec(prometheus.GaugeOpts{
+		Name: prefix + "ingresses",
+		Help: "Ingresses, by how they are served compared with ingress-nginx.",
+	}, []string{"state"})
+	m.syncs = add.NewCounterVec(prometheus.CounterOpts{
+		Name: prefix + "syncs_total",
+		Help: "Attempts to bring the mesh up to date, by result.",
+	}, []string{"result"})
+	m.writeErrors = add.NewCounterVec(prometheus.CounterOpts{
+		Name: prefix + "cluster_write_errors_total",
+		Help: "Rounds in which a Service or a status could not be written.",
+	}, []string{"kind"})
+	m.duration = add.NewHistogram(prometheus.HistogramOpts{
+		Name: prefix + "sync_duration_seconds",
+		Help: "Time to translate the cluster's objects and write them to the mesh.",
+	})
 	m.syncs.WithLabelValues("success")
 	m.syncs.WithLabelValues("error")
 	m.writeErrors.WithLabelValues("service")
@@ -94,7 +106,12 @@ func (m *Monitor) Synced(s Sync) {
 	m.duration.Observe(s.Took.Seconds())
 	m.routes.Set(float64(s.Routes))
 	m.refused.Set(float64(s.Refused))
-	for state, n := range map[string]int{"same": s.Ingresses.Same, "different": s.Ingresses.Different, "closed": s.Ingresses.Closed} {
+	counts := map[string]int{
+		"same":      s.Ingresses.Same,
+		"different": s.Ingresses.Different,
+		"closed":    s.Ingresses.Closed,
+	}
+	for state, n := range counts {
 		m.ingresses.WithLabelValues(state).Set(float64(n))
 	}
 }
