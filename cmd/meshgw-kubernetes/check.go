@@ -161,7 +161,9 @@ func (r *report) skipped(result *ingress.Result) (withoutClass int) {
 			r.line("  ingressClassName: not checked, because --ingress-class does not list " + class)
 			continue
 		}
-		r.line("  ingressClassName: not served, because it has no class: set --watch-ingress-without-class, or make the IngressClass the default")
+		r.line(
+			"  ingressClassName: not served, because it has no class: set --watch-ingress-without-class, or make the IngressClass the default",
+		)
 		withoutClass++
 	}
 	return withoutClass

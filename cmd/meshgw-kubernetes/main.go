@@ -72,17 +72,62 @@ Requests do not pass through it. You can run any number of replicas.
 		RunE: func(cmd *cobra.Command, _ []string) error { return s.runController(cmd.Context()) },
 	}
 	flags := root.Flags()
-	flags.StringVar(&s.admin, "admin", "http://meshgw-gossip:9901", "admin `URL` of the nodes in this cluster; set MESHGW_TOKEN to a token with the role source")
-	flags.StringVar(&s.namespace, "namespace", "meshgw", "`NAMESPACE` of the nodes, in which Gateways get their Services")
-	flags.StringVar(&s.nodes, "nodes", "app.kubernetes.io/name=meshgw", "`LABELS` of the nodes' pods, as NAME=VALUE,...")
-	flags.StringVar(&s.localDomain, "local-services", "", "`DOMAIN` of the cluster, such as cluster.local; if set, each Gateway also gets a Service in its own namespace, for pods to use")
-	flags.StringVar(&s.controllerName, "controller-name", derive.DefaultController, "serve the GatewayClasses with this controller `NAME`; each installation in a cluster needs its own")
-	flags.StringVar(&s.metrics, "metrics", "", "`ADDRESS` for /healthz, /readyz and the Prometheus metrics at /metrics, such as :9902 (default: none)")
+	flags.StringVar(
+		&s.admin,
+		"admin",
+		"http://meshgw-gossip:9901",
+		"admin `URL` of the nodes in this cluster; set MESHGW_TOKEN to a token with the role source",
+	)
+	flags.StringVar(
+		&s.namespace,
+		"namespace",
+		"meshgw",
+		"`NAMESPACE` of the nodes, in which Gateways get their Services",
+	)
+	flags.StringVar(
+		&s.nodes,
+		"nodes",
+		"app.kubernetes.io/name=meshgw",
+		"`LABELS` of the nodes' pods, as NAME=VALUE,...",
+	)
+	flags.StringVar(
+		&s.localDomain,
+		"local-services",
+		"",
+		"`DOMAIN` of the cluster, such as cluster.local; if set, each Gateway also gets a Service in its own namespace, for pods to use",
+	)
+	flags.StringVar(
+		&s.controllerName,
+		"controller-name",
+		derive.DefaultController,
+		"serve the GatewayClasses with this controller `NAME`; each installation in a cluster needs its own",
+	)
+	flags.StringVar(
+		&s.metrics,
+		"metrics",
+		"",
+		"`ADDRESS` for /healthz, /readyz and the Prometheus metrics at /metrics, such as :9902 (default: none)",
+	)
 	s.ingresses.register(root, "")
 	s.services.register(root)
-	flags.BoolVar(&s.http3, "http3", false, "also serve HTTP/3 on the HTTPS ports of Gateways and Ingresses; their load balancers must support TCP and UDP on one port")
-	flags.BoolVar(&s.publishStatus, "publish-status", false, "write the load balancer's address into the status of these Ingresses; stop ingress-nginx first, or the two overwrite each other")
-	flags.StringVar(&s.scaler, "scaler", ":8090", "`ADDRESS` at which the mesh starts and stops Deployments on demand; an empty value turns this off")
+	flags.BoolVar(
+		&s.http3,
+		"http3",
+		false,
+		"also serve HTTP/3 on the HTTPS ports of Gateways and Ingresses; their load balancers must support TCP and UDP on one port",
+	)
+	flags.BoolVar(
+		&s.publishStatus,
+		"publish-status",
+		false,
+		"write the load balancer's address into the status of these Ingresses; stop ingress-nginx first, or the two overwrite each other",
+	)
+	flags.StringVar(
+		&s.scaler,
+		"scaler",
+		":8090",
+		"`ADDRESS` at which the mesh starts and stops Deployments on demand; an empty value turns this off",
+	)
 
 	kubeconfig := flag.Lookup(config.KubeconfigFlagName) // controller-runtime registers and reads this flag
 	kubeconfig.Usage = "kubeconfig `FILE`, for use outside the cluster (default: KUBECONFIG, the pod's service account, or ~/.kube/config)"
@@ -98,13 +143,25 @@ func (s *settings) newController() (*controller.Controller, error) {
 		return nil, fmt.Errorf("--nodes: %w", err)
 	}
 	if s.localDomain != "" && len(validation.IsDNS1123Subdomain(s.localDomain)) > 0 {
-		return nil, fmt.Errorf("--local-services: expected the domain of the cluster, such as cluster.local, got %q", s.localDomain)
+		return nil, fmt.Errorf(
+			"--local-services: expected the domain of the cluster, such as cluster.local, got %q",
+			s.localDomain,
+		)
 	}
 	if len(validation.IsDomainPrefixedPath(field.NewPath("name"), s.controllerName)) > 0 {
-		return nil, fmt.Errorf("--controller-name: expected DOMAIN/PATH, such as example.com/internal, got %q", s.controllerName)
+		return nil, fmt.Errorf(
+			"--controller-name: expected DOMAIN/PATH, such as example.com/internal, got %q",
+			s.controllerName,
+		)
 	}
 	c := &controller.Controller{
-		Settings:  derive.Settings{Controller: s.controllerName, Namespace: s.namespace, Nodes: selector, LocalDomain: s.localDomain, HTTP3: s.http3},
+		Settings: derive.Settings{
+			Controller:  s.controllerName,
+			Namespace:   s.namespace,
+			Nodes:       selector,
+			LocalDomain: s.localDomain,
+			HTTP3:       s.http3,
+		},
 		Monitor:   monitor.New(),
 		Ingresses: controller.Ingresses{PublishStatus: s.publishStatus},
 	}

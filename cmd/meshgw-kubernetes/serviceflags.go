@@ -38,17 +38,33 @@ type separateClass struct {
 
 func (f *serviceFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.all, "service", "", "`JSON` object with the type, externalTrafficPolicy, loadBalancerClass, loadBalancerSourceRanges and annotations of all generated Services")
-	flags.StringVar(&f.ingress, "ingress-service", "", "`JSON` object like --service, and with loadBalancerIP, for the Service of --ingress-class")
-	flags.StringArrayVar(&f.separate, "separate-ingress", nil,
-		"`JSON` object for an Ingress class with its own load balancer, with the keys class, config, defaultCertificate, defaultBackend, sslPassthrough, tcpServices and service; may be repeated")
+	flags.StringVar(
+		&f.all,
+		"service",
+		"",
+		"`JSON` object with the type, externalTrafficPolicy, loadBalancerClass, loadBalancerSourceRanges and annotations of all generated Services",
+	)
+	flags.StringVar(
+		&f.ingress,
+		"ingress-service",
+		"",
+		"`JSON` object like --service, and with loadBalancerIP, for the Service of --ingress-class",
+	)
+	flags.StringArrayVar(
+		&f.separate,
+		"separate-ingress",
+		nil,
+		"`JSON` object for an Ingress class with its own load balancer, with the keys class, config, defaultCertificate, defaultBackend, sslPassthrough, tcpServices and service; may be repeated",
+	)
 }
 
 // readAll returns the value of --service.
 func (f *serviceFlags) readAll() (derive.ServiceOptions, error) {
 	options, err := readServiceOptions(f.all)
 	if err == nil && options.LoadBalancerIP != "" {
-		err = errors.New("loadBalancerIP: Services cannot share an address: use --ingress-service, or spec.addresses of a Gateway")
+		err = errors.New(
+			"loadBalancerIP: Services cannot share an address: use --ingress-service, or spec.addresses of a Gateway",
+		)
 	}
 	if err != nil {
 		return options, fmt.Errorf("--service: %w", err)
@@ -57,7 +73,10 @@ func (f *serviceFlags) readAll() (derive.ServiceOptions, error) {
 }
 
 // readGroups returns a group for each load balancer of Ingresses. shared has the classes of --ingress-class.
-func (f *serviceFlags) readGroups(shared ingress.Options, settings derive.Settings) (groups []controller.IngressGroup, err error) {
+func (f *serviceFlags) readGroups(
+	shared ingress.Options,
+	settings derive.Settings,
+) (groups []controller.IngressGroup, err error) {
 	service, err := readServiceOptions(f.ingress)
 	switch {
 	case err != nil:
@@ -82,7 +101,10 @@ func (f *serviceFlags) readGroups(shared ingress.Options, settings derive.Settin
 		name := (&ingress.Settings{Settings: settings, Balancer: g.Balancer}).ServiceName()
 		switch {
 		case len(validation.IsDNS1123Subdomain(class))+len(validation.IsDNS1035Label(name)) > 0:
-			return nil, fmt.Errorf("--separate-ingress: class: expected the name of an IngressClass that is short enough for the name of a Service, got %q", class)
+			return nil, fmt.Errorf(
+				"--separate-ingress: class: expected the name of an IngressClass that is short enough for the name of a Service, got %q",
+				class,
+			)
 		case services[name] || slices.Contains(shared.Classes, class):
 			return nil, fmt.Errorf("--separate-ingress: class: %s has a load balancer already", class)
 		}

@@ -84,7 +84,14 @@ func (c *Controller) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w := writer{settings: c.Settings, monitor: c.Monitor, services: map[client.ObjectKey]*corev1.Service{}, changed: make(chan struct{}, 1), latest: make(chan verdict, 1), written: map[types.UID]string{}}
+	w := writer{
+		settings: c.Settings,
+		monitor:  c.Monitor,
+		services: map[client.ObjectKey]*corev1.Service{},
+		changed:  make(chan struct{}, 1),
+		latest:   make(chan verdict, 1),
+		written:  map[types.UID]string{},
+	}
 	if w.cluster, err = client.New(c.Cluster, client.Options{Scheme: scheme}); err != nil {
 		return err
 	}

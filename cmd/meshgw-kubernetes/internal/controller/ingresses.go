@@ -45,7 +45,12 @@ type ingresses struct {
 
 // newIngresses prepares to serve Ingresses. The role of an older installation may not allow reading IngressClasses,
 // which are needed only to find the default class.
-func newIngresses(ctx context.Context, cluster client.Reader, options Ingresses, settings derive.Settings) (*ingresses, error) {
+func newIngresses(
+	ctx context.Context,
+	cluster client.Reader,
+	options Ingresses,
+	settings derive.Settings,
+) (*ingresses, error) {
 	i := &ingresses{Ingresses: options, told: map[string]time.Time{}}
 	for _, g := range options.Groups {
 		i.translators = append(i.translators, &ingress.Translator{
@@ -178,8 +183,15 @@ func newEvent(ing *networkingv1.Ingress, n ingress.Note, now time.Time) *corev1.
 	text = strings.ToValidUTF8(text[:min(len(text), longest)], "")
 	sum := sha256.Sum256([]byte(string(ing.UID) + text))
 	return &corev1.Event{
-		ObjectMeta:     metav1.ObjectMeta{Namespace: ing.Namespace, Name: fmt.Sprintf("%.200s.%.8x", ing.Name, sum[:])},
-		InvolvedObject: corev1.ObjectReference{APIVersion: "networking.k8s.io/v1", Kind: "Ingress", Namespace: ing.Namespace, Name: ing.Name, UID: ing.UID, ResourceVersion: ing.ResourceVersion},
+		ObjectMeta: metav1.ObjectMeta{Namespace: ing.Namespace, Name: fmt.Sprintf("%.200s.%.8x", ing.Name, sum[:])},
+		InvolvedObject: corev1.ObjectReference{
+			APIVersion:      "networking.k8s.io/v1",
+			Kind:            "Ingress",
+			Namespace:       ing.Namespace,
+			Name:            ing.Name,
+			UID:             ing.UID,
+			ResourceVersion: ing.ResourceVersion,
+		},
 		Type:           corev1.EventTypeWarning,
 		Reason:         reason,
 		Message:        text,

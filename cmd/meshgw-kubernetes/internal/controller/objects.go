@@ -95,7 +95,13 @@ func (k kinds) trimConfigMap(o any) (any, error) {
 }
 
 // watch returns a cache of all objects, which stays up to date until ctx ends. It signals changed after each change.
-func watch(ctx context.Context, config *rest.Config, scheme *runtime.Scheme, kinds kinds, changed chan<- struct{}) (cache.Cache, error) {
+func watch(
+	ctx context.Context,
+	config *rest.Config,
+	scheme *runtime.Scheme,
+	kinds kinds,
+	changed chan<- struct{},
+) (cache.Cache, error) {
 	objects, err := cache.New(config, cache.Options{
 		Scheme:           scheme,
 		DefaultTransform: cache.TransformStripManagedFields(),

@@ -30,7 +30,12 @@ func (b *builder) addPolicies() {
 	}
 	slices.SortFunc(policies, func(a, o *policy.Policy) int { return compareAge(a, o) })
 	for _, p := range policies {
-		own := &ourPolicy{Policy: p, secrets: map[string]string{}, gateways: map[*ourGateway]bool{}, open: map[*ourGateway][]string{}}
+		own := &ourPolicy{
+			Policy:   p,
+			secrets:  map[string]string{},
+			gateways: map[*ourGateway]bool{},
+			open:     map[*ourGateway][]string{},
+		}
 		b.plan.policies = append(b.plan.policies, own)
 		own.problem = b.readRoute(own)
 		if own.problem == nil {
@@ -85,7 +90,11 @@ func (b *builder) policyFor(at target, r *route, users ...*ourGateway) *ourPolic
 			other.gateways[g] = true
 			r.warn(g, policyApplied, problem{
 				string(gateway.PolicyReasonConflicted),
-				fmt.Sprintf("Policy %s does not apply, because Policy %s has the same target and is older", key(other), key(p)),
+				fmt.Sprintf(
+					"Policy %s does not apply, because Policy %s has the same target and is older",
+					key(other),
+					key(p),
+				),
 			})
 		}
 	}
@@ -140,7 +149,13 @@ func inheritedAuth(r *route, g *ourGateway, all []*ourPolicy) *ourPolicy {
 		if len(p.route.Auth) == 0 {
 			continue
 		}
-		why := fmt.Sprintf("%s %s has no authentication, because Policy %s replaces Policy %s, which does not set inheritAuth", r.kind, key(r), key(all[0]), key(p))
+		why := fmt.Sprintf(
+			"%s %s has no authentication, because Policy %s replaces Policy %s, which does not set inheritAuth",
+			r.kind,
+			key(r),
+			key(all[0]),
+			key(p),
+		)
 		r.warn(g, policyApplied, problem{reasonAuthReplaced, why})
 		all[0].open[g] = append(all[0].open[g], why)
 		p.open[g] = append(p.open[g], why)

@@ -42,7 +42,12 @@ func (b *builder) resolve(r *route, ref gateway.BackendObjectReference, m mode) 
 	case !b.mayRefer(r.kind, r.GetNamespace(), "Service", namespace, string(ref.Name)):
 		return "", &problem{
 			string(gateway.RouteReasonRefNotPermitted),
-			fmt.Sprintf("namespace: no ReferenceGrant in %s lets a %s of %s use its Services", namespace, r.kind, r.GetNamespace()),
+			fmt.Sprintf(
+				"namespace: no ReferenceGrant in %s lets a %s of %s use its Services",
+				namespace,
+				r.kind,
+				r.GetNamespace(),
+			),
 		}
 	case service == nil:
 		return "", &problem{
@@ -52,7 +57,11 @@ func (b *builder) resolve(r *route, ref gateway.BackendObjectReference, m mode) 
 	case service.Spec.Type == corev1.ServiceTypeExternalName:
 		return "", &problem{
 			string(gateway.RouteReasonInvalidKind),
-			fmt.Sprintf("name: Service %s/%s is an ExternalName, which would get round ReferenceGrants", namespace, ref.Name),
+			fmt.Sprintf(
+				"name: Service %s/%s is an ExternalName, which would get round ReferenceGrants",
+				namespace,
+				ref.Name,
+			),
 		}
 	}
 	i := slices.IndexFunc(service.Spec.Ports, func(p corev1.ServicePort) bool {

@@ -26,7 +26,12 @@ func (b *builder) certificates(l *listener) (all []*corev1.Secret, p *problem) {
 		return nil, &problem{string(gateway.ListenerReasonUnsupportedValue), "tls.mode: only Terminate is served"}
 	}
 	for i, ref := range l.TLS.CertificateRefs {
-		secret, p := b.certificate(l.kind, l.of.GetNamespace(), ref, string(gateway.ListenerReasonInvalidCertificateRef))
+		secret, p := b.certificate(
+			l.kind,
+			l.of.GetNamespace(),
+			ref,
+			string(gateway.ListenerReasonInvalidCertificateRef),
+		)
 		if p != nil {
 			return nil, &problem{p.reason, fmt.Sprintf("tls.certificateRefs[%d]: %s", i, p.message)}
 		}
@@ -37,7 +42,11 @@ func (b *builder) certificates(l *listener) (all []*corev1.Secret, p *problem) {
 
 // certificate returns the Secret that ref names. kind and from are the kind and namespace of the referring object. invalid
 // is the reason to report if the Secret has no valid certificate.
-func (b *builder) certificate(kind, from string, ref gateway.SecretObjectReference, invalid string) (*corev1.Secret, *problem) {
+func (b *builder) certificate(
+	kind, from string,
+	ref gateway.SecretObjectReference,
+	invalid string,
+) (*corev1.Secret, *problem) {
 	namespace := string(valueOr(ref.Namespace, gateway.Namespace(from)))
 	secret := b.secrets[namespace+"/"+string(ref.Name)]
 	switch {

@@ -97,7 +97,12 @@ func path(m *gateway.HTTPPathModifier) (whole string, prefix *string) {
 }
 
 func redirect(f *gateway.HTTPRequestRedirectFilter) *routetable.Redirect {
-	to := &routetable.Redirect{Status: valueOr(f.StatusCode, 302), Scheme: valueOr(f.Scheme, ""), Host: string(valueOr(f.Hostname, "")), Port: int(valueOr(f.Port, 0))}
+	to := &routetable.Redirect{
+		Status: valueOr(f.StatusCode, 302),
+		Scheme: valueOr(f.Scheme, ""),
+		Host:   string(valueOr(f.Hostname, "")),
+		Port:   int(valueOr(f.Port, 0)),
+	}
 	to.Path, to.PathPrefix = path(f.Path)
 	to.AllowLoop = true // the Gateway API specifies this
 	return to

@@ -34,7 +34,11 @@ type usage struct {
 
 // reason explains why an item of a namespace was left out.
 func (c capacity) reason(namespace string) string {
-	return fmt.Sprintf("there is no room for it in %s, of which namespace %s uses more than its share", c.name, namespace)
+	return fmt.Sprintf(
+		"there is no room for it in %s, of which namespace %s uses more than its share",
+		c.name,
+		namespace,
+	)
 }
 
 // exceeding returns the indexes of what must be left out for the rest to fit. The namespaces that use the most lose

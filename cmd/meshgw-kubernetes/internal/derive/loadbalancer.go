@@ -106,14 +106,24 @@ func (s Settings) Owns(service *corev1.Service) bool {
 
 // LoadBalancer returns a Service that leads to the nodes. own takes precedence over s.Service. existing is the Service as
 // the cluster has it, or nil.
-func (s Settings) LoadBalancer(name string, ports []corev1.ServicePort, own ServiceOptions, existing *corev1.Service) corev1.Service {
+func (s Settings) LoadBalancer(
+	name string,
+	ports []corev1.ServicePort,
+	own ServiceOptions,
+	existing *corev1.Service,
+) corev1.Service {
 	var old corev1.ServiceSpec
 	if existing != nil {
 		old = existing.Spec
 	}
 	out := corev1.Service{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
-		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace, Labels: map[string]string{}, Annotations: map[string]string{}},
+		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
+		ObjectMeta: metav1.ObjectMeta{
+			Name:        name,
+			Namespace:   s.Namespace,
+			Labels:      map[string]string{},
+			Annotations: map[string]string{},
+		},
 		Spec: corev1.ServiceSpec{
 			Type:           cmp.Or(own.Type, s.Service.Type, old.Type, corev1.ServiceTypeLoadBalancer),
 			Selector:       s.Nodes,
@@ -123,7 +133,12 @@ func (s Settings) LoadBalancer(name string, ports []corev1.ServicePort, own Serv
 		},
 	}
 	if out.Spec.Type != corev1.ServiceTypeClusterIP { // the API server rejects the field for that type
-		out.Spec.ExternalTrafficPolicy = cmp.Or(own.ExternalTrafficPolicy, s.Service.ExternalTrafficPolicy, old.ExternalTrafficPolicy, corev1.ServiceExternalTrafficPolicyLocal)
+		out.Spec.ExternalTrafficPolicy = cmp.Or(
+			own.ExternalTrafficPolicy,
+			s.Service.ExternalTrafficPolicy,
+			old.ExternalTrafficPolicy,
+			corev1.ServiceExternalTrafficPolicyLocal,
+		)
 	}
 	if out.Spec.Type == corev1.ServiceTypeLoadBalancer {
 		out.Spec.LoadBalancerClass = old.LoadBalancerClass // the API server does not let it be removed
@@ -143,7 +158,11 @@ func (s Settings) LoadBalancer(name string, ports []corev1.ServicePort, own Serv
 
 // WithHTTP3 turns HTTP/3 on for a listener if the settings ask for it and the listener serves HTTPS. It then returns
 // ports with a UDP port like tcp, which is the Service's port for that listener.
-func (s Settings) WithHTTP3(ports []corev1.ServicePort, tcp corev1.ServicePort, l *routetable.Listener) []corev1.ServicePort {
+func (s Settings) WithHTTP3(
+	ports []corev1.ServicePort,
+	tcp corev1.ServicePort,
+	l *routetable.Listener,
+) []corev1.ServicePort {
 	if !s.HTTP3 || l.TLS == nil || l.IsTCP() {
 		return ports
 	}

@@ -140,14 +140,26 @@ func (b *builder) readAuth(p *ourPolicy, part *authPart, index int) (out routeta
 		if address := out.Introspect.URL; address != "" && !strings.HasPrefix(address, "https://") {
 			return out, invalid("introspect.url", errors.New("expected an https:// URL"))
 		}
-		out.Introspect.ClientSecret, why = b.readClient(p, "introspect", out.Introspect.Issuer, out.Introspect.URL, part.Introspect.Secret, index)
+		out.Introspect.ClientSecret, why = b.readClient(
+			p,
+			"introspect",
+			out.Introspect.Issuer,
+			out.Introspect.URL,
+			part.Introspect.Secret,
+			index,
+		)
 	}
 	return out, why
 }
 
 // readClient checks the issuer of a method, gives the mesh the client secret of a Secret, and returns the value for
 // client_secret. A Policy cannot set that value itself, because it could name the secret of another namespace.
-func (b *builder) readClient(p *ourPolicy, method, issuer, endpoint string, ref *objectRef, index int) (string, *problem) {
+func (b *builder) readClient(
+	p *ourPolicy,
+	method, issuer, endpoint string,
+	ref *objectRef,
+	index int,
+) (string, *problem) {
 	if !strings.HasPrefix(issuer, "https://") { // a Policy must not reach the plain HTTP services of other namespaces
 		return "", invalid(method+".issuer", errors.New("expected an https:// URL"))
 	}
@@ -215,7 +227,13 @@ func (b *builder) permitted(p *ourPolicy, kind, field string, ref objectRef) (na
 	if !b.mayRefer(policy.Kind, p.Namespace, kind, namespace, ref.Name) {
 		return "", &problem{
 			string(gateway.RouteReasonRefNotPermitted),
-			fmt.Sprintf("%s: no ReferenceGrant in %s lets a Policy of %s use its %ss", field, namespace, p.Namespace, kind),
+			fmt.Sprintf(
+				"%s: no ReferenceGrant in %s lets a Policy of %s use its %ss",
+				field,
+				namespace,
+				p.Namespace,
+				kind,
+			),
 		}
 	}
 	return namespace + "/" + ref.Name, nil

@@ -40,7 +40,14 @@ func (r *route) gateways() (all []*ourGateway) {
 	return all
 }
 
-func newRoute(o client.Object, kind string, spec gateway.CommonRouteSpec, hosts []gateway.Hostname, rules []gateway.HTTPRouteRule, status *gateway.RouteStatus) *route {
+func newRoute(
+	o client.Object,
+	kind string,
+	spec gateway.CommonRouteSpec,
+	hosts []gateway.Hostname,
+	rules []gateway.HTTPRouteRule,
+	status *gateway.RouteStatus,
+) *route {
 	r := &route{Object: o, kind: kind, hosts: hosts, parents: spec.ParentRefs, status: status}
 	if spec.UseDefaultGateways != "" && spec.UseDefaultGateways != gateway.GatewayDefaultScopeNone {
 		r.ignore("useDefaultGateways: the route is attached only to its parentRefs")
@@ -117,7 +124,12 @@ func (b *builder) listenersOf(r *route, parent gateway.ParentReference) (*ourGat
 
 // attach records in hosts which of the route's hosts each accepting listener serves. It returns a problem if no listener
 // accepts the route.
-func (b *builder) attach(r *route, parent gateway.ParentReference, listeners []*listener, hosts map[*listener][]string) (refusal *problem) {
+func (b *builder) attach(
+	r *route,
+	parent gateway.ParentReference,
+	listeners []*listener,
+	hosts map[*listener][]string,
+) (refusal *problem) {
 	refusal = &problem{string(gateway.RouteReasonNoMatchingParent), "parentRefs: no listener has this name and port"}
 	isAttached := false
 	for _, l := range listeners {

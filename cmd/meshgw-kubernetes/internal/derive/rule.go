@@ -55,7 +55,10 @@ func (b *builder) addRule(r *route, index int, byListener map[*listener][]string
 			rule.Retry != nil ||
 			rule.SessionPersistence != nil
 		if out.Redirect != nil && setsForwarding {
-			r.ignore("rules[%d]: the rule redirects, so mirrors, request headers, timeouts, retry and sessionPersistence have no effect", index)
+			r.ignore(
+				"rules[%d]: the rule redirects, so mirrors, request headers, timeouts, retry and sessionPersistence have no effect",
+				index,
+			)
 		}
 		out.Rewrite = nil
 		out.Mirrors = nil
@@ -256,7 +259,10 @@ func addRetries(rule *rule, out *routetable.Route) *problem {
 	if rule.Retry.Backoff != nil {
 		return unsupported("retry.backoff: the time between attempts is fixed")
 	}
-	out.Retries = &routetable.Retries{Attempts: 1 + valueOr(rule.Retry.Attempts, 1), On: []string{"connect_failure", "reset"}}
+	out.Retries = &routetable.Retries{
+		Attempts: 1 + valueOr(rule.Retry.Attempts, 1),
+		On:       []string{"connect_failure", "reset"},
+	}
 	for i, code := range rule.Retry.Codes {
 		if !slices.Contains([]gateway.HTTPRouteRetryStatusCode{500, 502, 503, 504}, code) {
 			return unsupported(fmt.Sprintf("retry.codes[%d]: only 500, 502, 503 and 504 are supported", i))
@@ -290,7 +296,23 @@ func duration(d *gateway.Duration) *routetable.Duration {
 func Failing(r *routetable.Route) routetable.Route {
 	if r.TLS != "off" && len(r.Split) > 0 { // every HTTP route of a plan has tls: off
 		everybody := &routetable.CIDRs{CIDRs: []string{"0.0.0.0/0", "::/0"}}
-		return routetable.Route{Name: r.Name, Hosts: r.Hosts, Listeners: r.Listeners, Created: r.Created, TLS: r.TLS, Split: r.Split[:1], Deny: everybody}
+		return routetable.Route{
+			Name:      r.Name,
+			Hosts:     r.Hosts,
+			Listeners: r.Listeners,
+			Created:   r.Created,
+			TLS:       r.TLS,
+			Split:     r.Split[:1],
+			Deny:      everybody,
+		}
 	}
-	return routetable.Route{Name: r.Name, Hosts: r.Hosts, Listeners: r.Listeners, Created: r.Created, TLS: r.TLS, Match: r.Match, Respond: &routetable.Respond{Status: 500}}
+	return routetable.Route{
+		Name:      r.Name,
+		Hosts:     r.Hosts,
+		Listeners: r.Listeners,
+		Created:   r.Created,
+		TLS:       r.TLS,
+		Match:     r.Match,
+		Respond:   &routetable.Respond{Status: 500},
+	}
 }

@@ -24,9 +24,10 @@ const (
 // Services, because a cloud gives a new load balancer another address.
 func (p *Plan) Keeps(s *corev1.Service) bool {
 	of := s.Annotations[gatewayOfKey]
-	isRenamed := s.Spec.Type == corev1.ServiceTypeExternalName && slices.ContainsFunc(p.Services, func(o corev1.Service) bool {
-		return o.Annotations[gatewayOfKey] == of
-	})
+	isRenamed := s.Spec.Type == corev1.ServiceTypeExternalName &&
+		slices.ContainsFunc(p.Services, func(o corev1.Service) bool {
+			return o.Annotations[gatewayOfKey] == of
+		})
 	return p.kept[of] && !isRenamed
 }
 
@@ -165,7 +166,10 @@ func (b *builder) localService(g *ourGateway, balancer *corev1.Service) corev1.S
 				UID:        g.UID,
 			}},
 		},
-		Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ExternalName: balancer.Name + "." + b.Namespace + ".svc." + b.LocalDomain},
+		Spec: corev1.ServiceSpec{
+			Type:         corev1.ServiceTypeExternalName,
+			ExternalName: balancer.Name + "." + b.Namespace + ".svc." + b.LocalDomain,
+		},
 	}
 	other := b.services[key(&s)]
 	isTaken := other != nil && (!b.Owns(other) || other.Annotations[gatewayOfKey] != key(g))

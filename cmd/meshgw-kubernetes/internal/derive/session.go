@@ -32,7 +32,12 @@ func (b *builder) addSessions(r *route, index int, out *routetable.Route) {
 
 // stickyCookie translates sessionPersistence, and reports the parts that have no effect. It returns nil if the rule gets no
 // sessions at all.
-func stickyCookie(r *route, field string, wanted *gateway.SessionPersistence, matches []routetable.Match) *routetable.Sticky {
+func stickyCookie(
+	r *route,
+	field string,
+	wanted *gateway.SessionPersistence,
+	matches []routetable.Match,
+) *routetable.Sticky {
 	if valueOr(wanted.Type, gateway.CookieBasedSessionPersistence) != gateway.CookieBasedSessionPersistence {
 		r.ignore("%s.type: only Cookie is supported, so clients are not kept on a pod", field)
 		return nil
@@ -42,13 +47,17 @@ func stickyCookie(r *route, field string, wanted *gateway.SessionPersistence, ma
 		// Other rules of the host may use the same name.
 		sticky.Path = strings.TrimSuffix(matches[0].PathPrefix+matches[0].Path, "/")
 	}
-	isPermanent := wanted.CookieConfig != nil && valueOr(wanted.CookieConfig.LifetimeType, "") == gateway.PermanentCookieLifetimeType
+	isPermanent := wanted.CookieConfig != nil &&
+		valueOr(wanted.CookieConfig.LifetimeType, "") == gateway.PermanentCookieLifetimeType
 	switch timeout := duration(wanted.AbsoluteTimeout); {
 	case timeout == nil:
 	case isPermanent:
 		sticky.MaxAge = *timeout
 	default:
-		r.ignore("%s.absoluteTimeout: it needs cookieConfig.lifetimeType Permanent, so sessions last until the browser is closed", field)
+		r.ignore(
+			"%s.absoluteTimeout: it needs cookieConfig.lifetimeType Permanent, so sessions last until the browser is closed",
+			field,
+		)
 	}
 	u := routetable.Upstream{Name: "session", Balance: &routetable.Balance{Sticky: sticky}}
 	if why := validate(field, &u); why != nil {

@@ -163,7 +163,13 @@ func (g *ourGateway) status(a *Answer) gateway.GatewayStatus {
 // addOptionalStatus adds the status fields and conditions that only some Gateways get.
 func (g *ourGateway) addOptionalStatus(next *gateway.GatewayStatus) {
 	if g.clientCert != nil || g.refs != nil {
-		setVerdict(&next.Conditions, g.Generation, string(gateway.GatewayConditionResolvedRefs), string(gateway.GatewayReasonResolvedRefs), g.refs)
+		setVerdict(
+			&next.Conditions,
+			g.Generation,
+			string(gateway.GatewayConditionResolvedRefs),
+			string(gateway.GatewayReasonResolvedRefs),
+			g.refs,
+		)
 	} else {
 		meta.RemoveStatusCondition(&next.Conditions, string(gateway.GatewayConditionResolvedRefs))
 	}
@@ -291,7 +297,12 @@ func (p ancestry) statuses(us gateway.GatewayController) []gateway.PolicyAncesto
 		kind := gateway.Kind("Gateway")
 		namespace := gateway.Namespace(g.Namespace)
 		status := gateway.PolicyAncestorStatus{
-			AncestorRef:    gateway.ParentReference{Group: &group, Kind: &kind, Namespace: &namespace, Name: gateway.ObjectName(g.Name)},
+			AncestorRef: gateway.ParentReference{
+				Group:     &group,
+				Kind:      &kind,
+				Namespace: &namespace,
+				Name:      gateway.ObjectName(g.Name),
+			},
 			ControllerName: us,
 		}
 		for _, old := range p.old {
@@ -299,14 +310,26 @@ func (p ancestry) statuses(us gateway.GatewayController) []gateway.PolicyAncesto
 				status.Conditions = slices.Clone(old.Conditions)
 			}
 		}
-		setVerdict(&status.Conditions, p.generation, string(gateway.PolicyConditionAccepted), string(gateway.PolicyReasonAccepted), p.problem)
+		setVerdict(
+			&status.Conditions,
+			p.generation,
+			string(gateway.PolicyConditionAccepted),
+			string(gateway.PolicyReasonAccepted),
+			p.problem,
+		)
 		setWarning(&status.Conditions, p.generation, authApplied, reasonAuthReplaced, p.open[g])
 		if p.refs != nil {
 			why := p.refs
 			if why.reason == "" {
 				why = nil
 			}
-			setVerdict(&status.Conditions, p.generation, string(gateway.BackendTLSPolicyConditionResolvedRefs), string(gateway.BackendTLSPolicyReasonResolvedRefs), why)
+			setVerdict(
+				&status.Conditions,
+				p.generation,
+				string(gateway.BackendTLSPolicyConditionResolvedRefs),
+				string(gateway.BackendTLSPolicyReasonResolvedRefs),
+				why,
+			)
 		}
 		next = append(next, status)
 	}
@@ -332,7 +355,11 @@ func addressesOf(service *corev1.Service) (all []gateway.GatewayStatusAddress) {
 
 // status returns the status of a listener. all are the current listener statuses of its Gateway or ListenerSet.
 func (l *listener) status(all []gateway.ListenerStatus, a *Answer) gateway.ListenerStatus {
-	next := gateway.ListenerStatus{Name: l.Name, SupportedKinds: append([]gateway.RouteGroupKind{}, l.kinds...), AttachedRoutes: l.attached}
+	next := gateway.ListenerStatus{
+		Name:           l.Name,
+		SupportedKinds: append([]gateway.RouteGroupKind{}, l.kinds...),
+		AttachedRoutes: l.attached,
+	}
 	for _, old := range all {
 		if old.Name == l.Name {
 			next.Conditions = slices.Clone(old.Conditions)
@@ -389,7 +416,13 @@ func (r *route) parentStatuses(us gateway.GatewayController, a *Answer) []gatewa
 			refusal = cmp.Or(refusal, unsupported(strings.Join(dropped, "; ")))
 		}
 		setVerdict(&status.Conditions, r.GetGeneration(), "Accepted", string(gateway.RouteReasonAccepted), refusal)
-		setVerdict(&status.Conditions, r.GetGeneration(), "ResolvedRefs", string(gateway.RouteReasonResolvedRefs), unresolved)
+		setVerdict(
+			&status.Conditions,
+			r.GetGeneration(),
+			"ResolvedRefs",
+			string(gateway.RouteReasonResolvedRefs),
+			unresolved,
+		)
 		r.setWarnings(&status.Conditions, to.gateway)
 		if refusal == nil && len(dropped) > 0 {
 			why := unsupported("Dropped Rule: " + strings.Join(dropped, "; "))

@@ -116,7 +116,9 @@ func (p *ourPolicy) applyToTCP(r *routetable.Route, plan *Plan) *problem {
 	}
 	if len(p.route.Auth) > 0 || p.route.Tenants != nil {
 		*r = Failing(r)
-		return unsupported("backendRefs: connections are closed, because Policy " + key(p) + " has auth or tenants, which need HTTP")
+		return unsupported(
+			"backendRefs: connections are closed, because Policy " + key(p) + " has auth or tenants, which need HTTP",
+		)
 	}
 	r.Allow = p.route.Allow
 	r.Deny = p.route.Deny

@@ -43,7 +43,11 @@ func hashBy(of *object, text string) *routetable.Hash {
 		}
 		return hash
 	}
-	of.tell(annotation, "expected one of $request_uri, $remote_addr, $arg_NAME, $http_NAME and $cookie_NAME, got %s: endpoints are chosen by load", text)
+	of.tell(
+		annotation,
+		"expected one of $request_uri, $remote_addr, $arg_NAME, $http_NAME and $cookie_NAME, got %s: endpoints are chosen by load",
+		text,
+	)
 	return nil
 }
 

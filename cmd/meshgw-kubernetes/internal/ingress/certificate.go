@@ -41,7 +41,10 @@ type chooser struct {
 func (b *builder) certificates() *routetable.ListenerTLS {
 	c := b.newChooser()
 	fallback := c.files(c.fallback)
-	out := &routetable.ListenerTLS{Certificates: []routetable.CertificateFiles{fallback}, HostCertificates: map[string][]routetable.CertificateFiles{}}
+	out := &routetable.ListenerTLS{
+		Certificates:     []routetable.CertificateFiles{fallback},
+		HostCertificates: map[string][]routetable.CertificateFiles{},
+	}
 	var unbound []string
 	for _, s := range b.sortedServers() {
 		if s.host == anyHost {
@@ -210,7 +213,12 @@ func (c *chooser) choose(s *server, host string) *certificate {
 			found = theirs
 			isNamed = isNamed || isTheirs
 		case theirs != nil:
-			guest.objects[0].tell("spec.tls", "namespace %s owns the host %s, which keeps the default certificate", owner.namespace, host)
+			guest.objects[0].tell(
+				"spec.tls",
+				"namespace %s owns the host %s, which keeps the default certificate",
+				owner.namespace,
+				host,
+			)
 		}
 	}
 	lacksDefault := c.DefaultCertificate != "" && c.secrets[c.DefaultCertificate] == nil
@@ -218,7 +226,11 @@ func (c *chooser) choose(s *server, host string) *certificate {
 	if found == nil && c.fallback == nil && !isUnknown {
 		for _, o := range owner.objects {
 			if len(o.Spec.TLS) > 0 && host == s.host && !s.isPassthrough {
-				o.tell("spec.tls", "no certificate is valid for %s, so clients get a self-signed certificate: name a Secret, or set --default-ssl-certificate", host)
+				o.tell(
+					"spec.tls",
+					"no certificate is valid for %s, so clients get a self-signed certificate: name a Secret, or set --default-ssl-certificate",
+					host,
+				)
 			}
 		}
 	}
@@ -266,5 +278,8 @@ func (c *chooser) files(found *certificate) routetable.CertificateFiles {
 		return routetable.CertificateFiles{Cert: "secret:" + cert, Key: "secret:" + key}
 	}
 	s := found.secret
-	return routetable.CertificateFiles{Cert: c.addSecret(s, "cert", string(s.Data[corev1.TLSCertKey])), Key: c.addSecret(s, "key", string(s.Data[corev1.TLSPrivateKeyKey]))}
+	return routetable.CertificateFiles{
+		Cert: c.addSecret(s, "cert", string(s.Data[corev1.TLSCertKey])),
+		Key:  c.addSecret(s, "key", string(s.Data[corev1.TLSPrivateKeyKey])),
+	}
 }

@@ -110,7 +110,10 @@ func fateOfForwardingKey(key, value string) fate {
 		if strings.EqualFold(value, "x-forwarded-for") {
 			return fate{kind: translated}
 		}
-		return fate{nodeSetting, "the nodes read X-Forwarded-For instead, so set trusted_proxies to all proxies that append to that header"}
+		return fate{
+			nodeSetting,
+			"the nodes read X-Forwarded-For instead, so set trusted_proxies to all proxies that append to that header",
+		}
 	}
 	return fate{}
 }
@@ -178,7 +181,11 @@ func (b *builder) readConfig() *config {
 	case found != nil:
 		b.lastConfig = found
 	case b.lastConfig != nil:
-		c.note("--ingress-config", Ignored, "ConfigMap "+b.Config+" was deleted. Create it again, or all paths answer 503 after the controller restarts")
+		c.note(
+			"--ingress-config",
+			Ignored,
+			"ConfigMap "+b.Config+" was deleted. Create it again, or all paths answer 503 after the controller restarts",
+		)
 	case b.Config != "":
 		c.note("--ingress-config", Closed, "there is no ConfigMap "+b.Config)
 	}

@@ -76,9 +76,17 @@ func (t *translation) originPatterns(origins []string, hasCredentials bool) (pat
 		pattern := strings.Replace(regexp.QuoteMeta(origin), `\*`, "[a-z0-9-]+", 1)
 		switch last := len(patterns) - 1; {
 		case origin == "null" && hasCredentials:
-			t.of.tell("cors-allow-origin", "null is not allowed with credentials, since any web page can have this origin")
+			t.of.tell(
+				"cors-allow-origin",
+				"null is not allowed with credentials, since any web page can have this origin",
+			)
 		case origin != "null" && !check.IsOrigin(origin):
-			t.of.tell("cors-allow-origin", "%q is left out, because it is not an origin such as https://example.com; %s", text, instead)
+			t.of.tell(
+				"cors-allow-origin",
+				"%q is left out, because it is not an origin such as https://example.com; %s",
+				text,
+				instead,
+			)
 		case last >= 0 && match.CheckRegex(patterns[last]+"|"+pattern) == "":
 			patterns[last] += "|" + pattern
 		default:

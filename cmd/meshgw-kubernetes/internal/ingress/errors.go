@@ -46,7 +46,10 @@ func (t *translation) errorPages() {
 		page.Upstream = t.defaultBackend()
 	}
 	if page.Upstream == "" {
-		t.of.ignore(subject, "without --default-backend-service these errors become 404, as in an ingress-nginx that has no default backend")
+		t.of.ignore(
+			subject,
+			"without --default-backend-service these errors become 404, as in an ingress-nginx that has no default backend",
+		)
 		page.Status = http.StatusNotFound
 		page.Body = "404 Not Found\n"
 		page.ContentType = "text/plain; charset=utf-8"
@@ -59,7 +62,11 @@ func (t *translation) errorPages() {
 
 // isGatewayStatus reports whether the gateway itself can fail with a status. The table warns of a page for any other status.
 func isGatewayStatus(status string) bool {
-	r := &routetable.Route{Name: "page", Upstream: "page", ErrorPages: []routetable.ErrorPage{{On: []string{status}, Body: "page"}}}
+	r := &routetable.Route{
+		Name:       "page",
+		Upstream:   "page",
+		ErrorPages: []routetable.ErrorPage{{On: []string{status}, Body: "page"}},
+	}
 	return len(routetable.ValidateObject(r)) == 0
 }
 

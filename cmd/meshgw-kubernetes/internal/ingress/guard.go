@@ -126,7 +126,12 @@ func (t *translation) certificate() *routetable.Auth {
 	own := t.share.guard
 	guestAsks := t.isGuest() && own != nil && own.own("auth-tls-verify-client") != "off"
 	if guestAsks && !t.asksAlike(own, owners) {
-		t.close("auth-tls-secret", "namespace %s owns the host %s and does not ask for the same client certificates", t.server.owner().namespace, t.server.host)
+		t.close(
+			"auth-tls-secret",
+			"namespace %s owns the host %s and does not ask for the same client certificates",
+			t.server.owner().namespace,
+			t.server.host,
+		)
 		return nil
 	}
 	verify := guard.text("auth-tls-verify-client", "on")
@@ -150,7 +155,10 @@ func (t *translation) certificate() *routetable.Auth {
 	if verify == "optional" {
 		return nil
 	}
-	guard.tell("auth-tls-secret", "clients without a certificate get 401, and an invalid certificate ends the handshake, instead of 400")
+	guard.tell(
+		"auth-tls-secret",
+		"clients without a certificate get 401, and an invalid certificate ends the handshake, instead of 400",
+	)
 	return &routetable.Auth{MTLS: new(struct{})}
 }
 

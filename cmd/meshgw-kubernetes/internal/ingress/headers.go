@@ -59,7 +59,11 @@ func (t *translation) forwardedPrefix() {
 	}
 	value, ok := t.expand(text)
 	if !ok {
-		t.of.tell(name, "groups of the path and unknown variables are not replaced, so Services do not get the header: %s", text)
+		t.of.tell(
+			name,
+			"groups of the path and unknown variables are not replaced, so Services do not get the header: %s",
+			text,
+		)
 	}
 	t.setRequest(name, value)
 }
@@ -104,7 +108,10 @@ func (t *translation) addedHeaders() (ops *routetable.HeaderOps) {
 
 // gzip returns the compression that the ConfigMap describes.
 func (t *translation) gzip() *routetable.Compress {
-	c := &routetable.Compress{Encodings: []string{"gzip"}, MinBytes: max(1, parseNumber(t.config.value("gzip-min-length", "256")))}
+	c := &routetable.Compress{
+		Encodings: []string{"gzip"},
+		MinBytes:  max(1, parseNumber(t.config.value("gzip-min-length", "256"))),
+	}
 	if types := splitList(t.config.value("gzip-types", "")); len(types) > 0 && !slices.Contains(types, "*") {
 		types = append(types, "text/html") // nginx always compresses this type
 		c.Types = types
@@ -125,7 +132,11 @@ func (t *translation) customHeaders() {
 	allowed := splitList(t.config.value("global-allowed-response-headers", ""))
 	t.headersOf("custom-headers", configMap, func(name, value string) {
 		if !slices.ContainsFunc(allowed, func(a string) bool { return strings.EqualFold(a, name) }) {
-			t.of.tell("custom-headers", "%s is not in global-allowed-response-headers of the ConfigMap of --ingress-config, so it is not set", name)
+			t.of.tell(
+				"custom-headers",
+				"%s is not in global-allowed-response-headers of the ConfigMap of --ingress-config, so it is not set",
+				name,
+			)
 			return
 		}
 		t.setResponse(name, value)

@@ -79,8 +79,18 @@ func (b *builder) openPorts(tcpPorts []corev1.ServicePort) {
 		port int
 		tls  *routetable.ListenerTLS
 	}{{"http", httpPort, nil}, {"https", httpsPort, b.certificates()}} {
-		listener := routetable.Listener{Name: b.listener(p.port), Address: fmt.Sprintf(":%d", base+p.port), Region: b.Region, TLS: p.tls}
-		tcp := corev1.ServicePort{Name: p.name, Protocol: corev1.ProtocolTCP, Port: int32(p.port), TargetPort: intstr.FromInt(base + p.port)}
+		listener := routetable.Listener{
+			Name:    b.listener(p.port),
+			Address: fmt.Sprintf(":%d", base+p.port),
+			Region:  b.Region,
+			TLS:     p.tls,
+		}
+		tcp := corev1.ServicePort{
+			Name:       p.name,
+			Protocol:   corev1.ProtocolTCP,
+			Port:       int32(p.port),
+			TargetPort: intstr.FromInt(base + p.port),
+		}
 		ports = b.WithHTTP3(append(ports, tcp), tcp, &listener)
 		b.plan.Table.Listeners = append(b.plan.Table.Listeners, listener)
 	}

@@ -70,7 +70,10 @@ func (t *translation) loginService() *routetable.Auth {
 func (t *translation) loginHost() string {
 	_, p, _ := t.parseLoginURL(t.loginSetting("auth-url")) // serviceURL has parsed it
 	if strings.HasPrefix(p.host, "*") {
-		t.of.tell("auth-url", "the login service gets its own address as Host, and the host of the request in X-Forwarded-Host")
+		t.of.tell(
+			"auth-url",
+			"the login service gets its own address as Host, and the host of the request in X-Forwarded-Host",
+		)
 		return ""
 	}
 	if !routetable.IsHostPattern(p.host) || strings.Contains(p.host, ":") {
@@ -83,10 +86,17 @@ func (t *translation) loginHost() string {
 func (t *translation) loginHeaders() *routetable.HeaderOps {
 	back, ok := t.expand(cmp.Or(t.loginSetting("auth-request-redirect"), "$request_uri"))
 	if !ok {
-		t.of.tell("auth-request-redirect", "it has variables that are not replaced, so the login service gets the path of the request")
+		t.of.tell(
+			"auth-request-redirect",
+			"it has variables that are not replaced, so the login service gets the path of the request",
+		)
 		back = "${request.uri}"
 	}
-	set := map[string]string{"x-real-ip": "${client.ip}", "x-sent-from": "nginx-ingress-controller", "x-auth-request-redirect": back}
+	set := map[string]string{
+		"x-real-ip":               "${client.ip}",
+		"x-sent-from":             "nginx-ingress-controller",
+		"x-auth-request-redirect": back,
+	}
 	if t.loginSetting("auth-method") != "" {
 		set["x-original-uri"] = "${request.uri}"
 		set["x-scheme"] = "${request.scheme}"

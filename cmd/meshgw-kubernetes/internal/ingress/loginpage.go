@@ -52,7 +52,10 @@ func (t *translation) loginPage(text, parameter string) (page, name string, err 
 		page = strings.ReplaceAll(page, "$host", t.server.host)
 	}
 	if strings.Contains(page, "$") {
-		return "", "", fmt.Errorf("only the URL of the request is replaced there, and $host if the host has a single name, got %q", text)
+		return "", "", fmt.Errorf(
+			"only the URL of the request is replaced there, and $host if the host has a single name, got %q",
+			text,
+		)
 	}
 	if parameter == defaultLoginParameter {
 		parameter = ""

@@ -41,9 +41,24 @@ func (t *translation) loginLocation(p loginPath) (*location, error) {
 		return nil, nil
 	}
 	if !t.canKeep(holder, p) {
-		return nil, fmt.Errorf("either %s or the newer Ingress %s could be the login service at %s%s: %s", holder.of.key(), served.of.key(), p.host, p.path, nameTheService)
+		return nil, fmt.Errorf(
+			"either %s or the newer Ingress %s could be the login service at %s%s: %s",
+			holder.of.key(),
+			served.of.key(),
+			p.host,
+			p.path,
+			nameTheService,
+		)
 	}
-	t.of.tell("auth-url", "the older Ingress %s gets the login checks, although %s serves %s%s: %s", holder.of.key(), served.of.key(), p.host, p.path, nameTheService)
+	t.of.tell(
+		"auth-url",
+		"the older Ingress %s gets the login checks, although %s serves %s%s: %s",
+		holder.of.key(),
+		served.of.key(),
+		p.host,
+		p.path,
+		nameTheService,
+	)
 	return holder.at, nil
 }
 
@@ -139,13 +154,28 @@ func (l *location) lists(p loginPath) bool {
 func (t *translation) noteCatchAll(claims []claim, p loginPath) {
 	served := claims[0]
 	if served.isCatchAll && served.at.server.host != anyHost {
-		t.of.ignore("auth-url", "only the catch-all path of %s matches %s%s, so any namespace can take this URL: if that Ingress is the login service, %s", served.of.key(), p.host, p.path, nameTheService)
+		t.of.ignore(
+			"auth-url",
+			"only the catch-all path of %s matches %s%s, so any namespace can take this URL: if that Ingress is the login service, %s",
+			served.of.key(),
+			p.host,
+			p.path,
+			nameTheService,
+		)
 	}
 	i := slices.IndexFunc(claims, func(c claim) bool {
 		return c.isCatchAll && c.age < served.age && c.of.Namespace != served.of.Namespace
 	})
 	if i >= 0 && served.of.Namespace != t.of.Namespace {
-		t.of.ignore("auth-url", "%s serves %s%s instead of the older catch-all path of %s: if the older Ingress is the login service, %s", served.of.key(), p.host, p.path, claims[i].of.key(), nameTheService)
+		t.of.ignore(
+			"auth-url",
+			"%s serves %s%s instead of the older catch-all path of %s: if the older Ingress is the login service, %s",
+			served.of.key(),
+			p.host,
+			p.path,
+			claims[i].of.key(),
+			nameTheService,
+		)
 	}
 }
 

@@ -75,7 +75,11 @@ func (s *server) noteIsolation() {
 	})
 	for _, l := range s.locations {
 		if somePlain && l.makesPatterns() {
-			l.of.tell("path "+l.path, "the paths that other namespaces have on %s do not become regular expressions", s.host)
+			l.of.tell(
+				"path "+l.path,
+				"the paths that other namespaces have on %s do not become regular expressions",
+				s.host,
+			)
 		}
 	}
 	ranks := s.ranks()
@@ -88,7 +92,13 @@ func (s *server) noteIsolation() {
 				o.takes(l.literalStart())
 		}
 		if i := slices.IndexFunc(s.locations, hides); i >= 0 {
-			l.of.report(Unserved, "path "+l.path, "the path %s of %s comes first: begin the pattern with a longer literal text", s.locations[i].path, s.locations[i].of.key())
+			l.of.report(
+				Unserved,
+				"path "+l.path,
+				"the path %s of %s comes first: begin the pattern with a longer literal text",
+				s.locations[i].path,
+				s.locations[i].of.key(),
+			)
 		}
 	}
 	for _, guest := range s.shares[1:] {
@@ -151,7 +161,12 @@ func (s *server) ranks() map[*location]rank {
 func (s *server) dropYoungestGuest() {
 	guest := s.shares[len(s.shares)-1]
 	for _, o := range guest.objects {
-		o.report(Unserved, "host "+s.host, "the paths are too many or too long to share the host with namespace %s, so they are not served", s.owner().namespace)
+		o.report(
+			Unserved,
+			"host "+s.host,
+			"the paths are too many or too long to share the host with namespace %s, so they are not served",
+			s.owner().namespace,
+		)
 	}
 	s.shares = s.shares[:len(s.shares)-1]
 	s.locations = slices.DeleteFunc(s.locations, func(l *location) bool { return l.share == guest })

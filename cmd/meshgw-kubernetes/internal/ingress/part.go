@@ -27,7 +27,13 @@ func (t *translation) runPart(from snippet, d directive) {
 		// A named location is reached only from directives that get a note of their own.
 		return
 	case isForHost && isFromNamespace && t.isGuest():
-		t.close(from.subject, "namespace %s owns the host %s, and only the owner can use %s", t.server.owner().namespace, t.server.host, text)
+		t.close(
+			from.subject,
+			"namespace %s owns the host %s, and only the owner can use %s",
+			t.server.owner().namespace,
+			t.server.host,
+			text,
+		)
 		return
 	case isOwn && d.name == "rewrite" && len(d.args) > 0:
 		if !t.confine(from.subject, text, &d) {

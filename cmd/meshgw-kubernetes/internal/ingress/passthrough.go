@@ -24,11 +24,19 @@ func (b *builder) addPassthrough(s *server) {
 			switch {
 			case !o.isOn(passthrough, false):
 			case !b.SSLPassthrough:
-				o.ignore(passthrough, "without --enable-ssl-passthrough, TLS ends at the gateway and the Service gets HTTPS, as in ingress-nginx")
+				o.ignore(
+					passthrough,
+					"without --enable-ssl-passthrough, TLS ends at the gateway and the Service gets HTTPS, as in ingress-nginx",
+				)
 			case strings.HasPrefix(s.host, "*"):
 				o.ignore(passthrough, "no effect without an exact host name")
 			case sh != s.owner():
-				o.tell(passthrough, "namespace %s owns the host %s, and only the owner can pass its connections through", s.owner().namespace, s.host)
+				o.tell(
+					passthrough,
+					"namespace %s owns the host %s, and only the owner can pass its connections through",
+					s.owner().namespace,
+					s.host,
+				)
 			case i < 0 && slices.ContainsFunc(s.locations, func(l *location) bool { return l.path == "/" }):
 				o.tell(passthrough, "no effect, because the path / of %s is not a Service of this namespace", s.host)
 			case i < 0:
@@ -60,7 +68,12 @@ func (b *builder) addPassthrough(s *server) {
 func (s *server) noteBypassed(root *location) {
 	for _, l := range s.locations {
 		if l != root {
-			l.of.ignore("path "+l.path, "it gets only plain HTTP, because %s passes TLS for %s through", root.of.key(), s.host)
+			l.of.ignore(
+				"path "+l.path,
+				"it gets only plain HTTP, because %s passes TLS for %s through",
+				root.of.key(),
+				s.host,
+			)
 		}
 	}
 	const why = "it does not protect HTTPS, which is passed through as in ingress-nginx"

@@ -30,7 +30,13 @@ const (
 )
 
 func (r rank) compare(o rank) int {
-	return cmp.Or(cmp.Compare(r.kind, o.kind), cmp.Compare(r.depth, o.depth), cmp.Compare(r.seniority, o.seniority), cmp.Compare(r.length, o.length), cmp.Compare(r.place, o.place))
+	return cmp.Or(
+		cmp.Compare(r.kind, o.kind),
+		cmp.Compare(r.depth, o.depth),
+		cmp.Compare(r.seniority, o.seniority),
+		cmp.Compare(r.length, o.length),
+		cmp.Compare(r.place, o.place),
+	)
 }
 
 // rankedRoute is a route of a host.

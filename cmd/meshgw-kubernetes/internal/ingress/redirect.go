@@ -109,7 +109,12 @@ func (t *translation) redirectRoot() {
 		t.of.ignore("app-root", "expected a path, got %q", to)
 		return
 	case t.isGuest() && !slices.ContainsFunc(t.server.locations, isOwnRoot):
-		t.of.tell("app-root", "namespace %s owns the host %s, so / is not redirected", t.server.owner().namespace, t.server.host)
+		t.of.tell(
+			"app-root",
+			"namespace %s owns the host %s, so / is not redirected",
+			t.server.owner().namespace,
+			t.server.host,
+		)
 		return
 	case !t.server.isFirst("root"):
 		return

@@ -52,7 +52,13 @@ func (b *builder) translateLocations(s *server) bool {
 	created := s.createdAt()
 	for _, l := range s.locations {
 		t := &translation{builder: b, location: l, rank: ranks[l]}
-		t.route = routetable.Route{Hosts: hosts, Match: s.matches(l), Created: created[l], TLS: "off", Listeners: b.listeners()}
+		t.route = routetable.Route{
+			Hosts:     hosts,
+			Match:     s.matches(l),
+			Created:   created[l],
+			TLS:       "off",
+			Listeners: b.listeners(),
+		}
 		if t.checkPath() {
 			t.translate()
 			// The table compares headers before creation times, so a header must not decide between patterns of equal length.

@@ -86,11 +86,20 @@ func (b *builder) addServers() {
 func (b *builder) serverFor(o *object, host string) *server {
 	switch other := b.otherNames[host]; {
 	case host != anyHost && !routetable.IsHostPattern(host):
-		o.report(Unserved, "host "+host, "this is not a valid host name (a label may have 63 characters), so it is not served")
+		o.report(
+			Unserved,
+			"host "+host,
+			"this is not a valid host name (a label may have 63 characters), so it is not served",
+		)
 		return nil
 	case b.servers[host] != nil:
 	case other != nil && other.Namespace != o.Namespace:
-		o.report(Unserved, "host "+host, "the older Ingress %s uses this name as an alias or redirect, so this rule is not served", other.key())
+		o.report(
+			Unserved,
+			"host "+host,
+			"the older Ingress %s uses this name as an alias or redirect, so this rule is not served",
+			other.key(),
+		)
 		return nil
 	default:
 		b.servers[host] = &server{host: host}
@@ -120,7 +129,14 @@ func (b *builder) addRule(s *server, o *object, rule networkingv1.IngressRule) {
 		case other.path == l.path && other.kind == l.kind:
 			o.ignore("path "+l.path, "%s already has this path on %s", other.of.key(), s.host)
 		default:
-			o.report(Unserved, "path "+l.path, "%s in another namespace already has the path %s on %s, so this path is not served", other.of.key(), other.path, s.host)
+			o.report(
+				Unserved,
+				"path "+l.path,
+				"%s in another namespace already has the path %s on %s, so this path is not served",
+				other.of.key(),
+				other.path,
+				s.host,
+			)
 		}
 	}
 }
@@ -131,7 +147,12 @@ func (b *builder) addOtherNames(s *server, o *object) {
 		isOwnName := name == s.host || name == s.www || slices.Contains(s.aliases, name)
 		switch {
 		case s.owner().namespace != o.Namespace:
-			o.tell(annotation, "only namespace %s, which owns the host %s, can give it other names", s.owner().namespace, s.host)
+			o.tell(
+				annotation,
+				"only namespace %s, which owns the host %s, can give it other names",
+				s.owner().namespace,
+				s.host,
+			)
 		case !routetable.IsHostPattern(name):
 			o.tell(annotation, `expected a host name or "*." and a host name, got %q`, name)
 		case b.otherNames[name] == o || isOwnName:
@@ -203,7 +224,13 @@ func (b *builder) attachCanary(canary *location, host string) {
 	case l == nil:
 		o.ignore("canary", "no other Ingress has the path %s on %s, so the canary gets no requests", canary.path, host)
 	case l.of.Namespace != o.Namespace && !b.config.allowsOtherNamespaces():
-		o.tell("canary", "the path %s on %s belongs to another namespace, so the canary gets no requests: %s", canary.path, host, allowOtherNamespaces)
+		o.tell(
+			"canary",
+			"the path %s on %s belongs to another namespace, so the canary gets no requests: %s",
+			canary.path,
+			host,
+			allowOtherNamespaces,
+		)
 	case l.canary != nil:
 		o.ignore("canary", "%s is already the canary for the path %s", l.canary.of.key(), canary.path)
 	default:
@@ -227,7 +254,13 @@ func (b *builder) sortedServers() (all []*server) {
 }
 
 func (o *object) location(path networkingv1.HTTPIngressPath) *location {
-	l := &location{of: o, path: escapePath(path.Path), kind: networkingv1.PathTypePrefix, service: path.Backend.Service, number: o.paths}
+	l := &location{
+		of:      o,
+		path:    escapePath(path.Path),
+		kind:    networkingv1.PathTypePrefix,
+		service: path.Backend.Service,
+		number:  o.paths,
+	}
 	o.paths++
 	if l.path == "" {
 		l.path = "/"

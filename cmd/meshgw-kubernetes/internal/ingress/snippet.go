@@ -178,7 +178,12 @@ func (d directive) hasHeaderArgs() bool {
 // run translates a directive.
 func (t *translation) run(from snippet, d directive) {
 	if from.level != inLocation && (isSetPerLocation(d.name) || d.name == "proxy_set_header") {
-		t.of.report(Ignored, from.subject, "%s has no effect here, because ingress-nginx sets it again for each path", d.name)
+		t.of.report(
+			Ignored,
+			from.subject,
+			"%s has no effect here, because ingress-nginx sets it again for each path",
+			d.name,
+		)
 		return
 	}
 	var done bool
@@ -342,7 +347,11 @@ func (t *translation) setForService(name, text string) bool {
 		return true
 	case "x-forwarded-for":
 		if strings.HasPrefix(text, "$http_") {
-			t.of.tell("header "+name, "Services get the client's address without %s: set trusted_proxies on the nodes instead", text)
+			t.of.tell(
+				"header "+name,
+				"Services get the client's address without %s: set trusted_proxies on the nodes instead",
+				text,
+			)
 		}
 		return true
 	case "host":

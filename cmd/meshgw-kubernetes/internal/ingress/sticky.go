@@ -20,7 +20,11 @@ func (t *translation) sticky() *routetable.Sticky {
 		return nil
 	}
 	age := t.of.number("session-cookie-max-age", t.of.number("session-cookie-expires", 0))
-	out := &routetable.Sticky{Cookie: t.cookieName(), MaxAge: routetable.Duration(time.Duration(age) * time.Second), SameSite: "omit"}
+	out := &routetable.Sticky{
+		Cookie:   t.cookieName(),
+		MaxAge:   routetable.Duration(time.Duration(age) * time.Second),
+		SameSite: "omit",
+	}
 	same := strings.ToLower(t.of.own("session-cookie-samesite"))
 	if slices.Contains([]string{"lax", "strict", "none"}, same) {
 		out.SameSite = same
@@ -48,7 +52,12 @@ func (t *translation) cookieName() string {
 		return name
 	}
 	own := name + "_ROUTE"
-	t.of.tell("session-cookie-name", "%s is the session cookie of many applications, so the sticky cookie is named %s", name, own)
+	t.of.tell(
+		"session-cookie-name",
+		"%s is the session cookie of many applications, so the sticky cookie is named %s",
+		name,
+		own,
+	)
 	return own
 }
 

@@ -105,7 +105,10 @@ func (b *builder) addTCPServices(c *Cluster) (ports []corev1.ServicePort, notes 
 // addTCPService serves a TCP service at a port of the nodes, and returns why its Service cannot be reached.
 func (b *builder) addTCPService(s *tcpService, target int32, idle time.Duration) []Note {
 	b.preferPortNumber(s)
-	standIn := &object{Ingress: &networkingv1.Ingress{ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace}}, config: b.config}
+	standIn := &object{
+		Ingress: &networkingv1.Ingress{ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace}},
+		config:  b.config,
+	}
 	listener := b.listener(int(s.port))
 	name := b.name("_tcp", strconv.Itoa(int(s.port)))
 	b.plan.Table.Listeners = append(b.plan.Table.Listeners, routetable.Listener{

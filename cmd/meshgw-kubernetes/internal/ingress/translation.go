@@ -138,7 +138,10 @@ func (t *translation) closed() routetable.Route {
 }
 
 func closedResponse() *routetable.Respond {
-	return &routetable.Respond{Status: http.StatusServiceUnavailable, Body: "The gateway cannot guard this path as its Ingress asks. The events of the Ingress say why.\n"}
+	return &routetable.Respond{
+		Status: http.StatusServiceUnavailable,
+		Body:   "The gateway cannot guard this path as its Ingress asks. The events of the Ingress say why.\n",
+	}
 }
 
 // answered returns a route that only sends the response of a snippet. As in nginx, only a client certificate is checked first.
@@ -171,7 +174,12 @@ func (t *translation) hasCanary() bool {
 	isMissing := service == nil ||
 		(service.Spec.Type != corev1.ServiceTypeExternalName && portOf(service, t.canary) == nil)
 	if !t.IsPart && isMissing {
-		t.canary.of.ignore("canary", "there is no Service %s with the port %s, so the canary gets no requests", key, portName(t.canary))
+		t.canary.of.ignore(
+			"canary",
+			"there is no Service %s with the port %s, so the canary gets no requests",
+			key,
+			portName(t.canary),
+		)
 	}
 	return t.IsPart || t.hasEndpoints(t.canary)
 }
@@ -209,7 +217,15 @@ func (t *translation) addValid(kind string, r routetable.Route) bool {
 	}
 	fillLocation(&r)
 	if why := firstError(&r); why != "" {
-		r = routetable.Route{Name: r.Name, Hosts: r.Hosts, Match: r.Match, Created: r.Created, TLS: r.TLS, Listeners: r.Listeners, Respond: closedResponse()}
+		r = routetable.Route{
+			Name:      r.Name,
+			Hosts:     r.Hosts,
+			Match:     r.Match,
+			Created:   r.Created,
+			TLS:       r.TLS,
+			Listeners: r.Listeners,
+			Respond:   closedResponse(),
+		}
 		if firstError(&r) != "" {
 			t.of.tell("path "+t.path, "a route is left out because it is not valid (%s)", why)
 			return false
@@ -239,7 +255,10 @@ func (t *translation) addCanary(kind string, r *routetable.Route) {
 	primary := r.Split[0].Upstream
 	second := t.addUpstream(t.canary)
 	if t.of.own("affinity") == "cookie" && c.own("canary-by-header")+c.own("canary-by-cookie") != "" {
-		c.tell("canary", "the canary's header or cookie takes precedence over a sticky session, instead of the other way round")
+		c.tell(
+			"canary",
+			"the canary's header or cookie takes precedence over a sticky session, instead of the other way round",
+		)
 	}
 	choose := func(name, upstream string, condition func(*routetable.Match)) {
 		chosen := *r

@@ -85,7 +85,14 @@ func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 	}
 	slices.SortFunc(to.Table.Routes, func(a, o routetable.Route) int { return strings.Compare(a.Name, o.Name) })
 	slices.SortFunc(to.Table.Upstreams, func(a, o routetable.Upstream) int { return strings.Compare(a.Name, o.Name) })
-	return &Result{Skipped: b.skipped, TCPNotes: tcpNotes, region: t.Region, objects: b.objects, config: b.config, service: b.existingService()}
+	return &Result{
+		Skipped:  b.skipped,
+		TCPNotes: tcpNotes,
+		region:   t.Region,
+		objects:  b.objects,
+		config:   b.config,
+		service:  b.existingService(),
+	}
 }
 
 func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {

@@ -169,7 +169,14 @@ func (t *translation) externalEndpoint(l *location, service *corev1.Service, sch
 	isLocalName := strings.EqualFold(host, "localhost") || strings.HasSuffix(strings.ToLower(host), ".localhost")
 	isLocalAddress := ip != nil && (ip.IsLoopback() || ip.IsUnspecified() || ip.IsLinkLocalUnicast())
 	if isLocalName || isLocalAddress {
-		l.of.report(Closed, "path "+l.path, "Service %s/%s leads to %s, which is the node itself", service.Namespace, service.Name, host)
+		l.of.report(
+			Closed,
+			"path "+l.path,
+			"Service %s/%s leads to %s, which is the node itself",
+			service.Namespace,
+			service.Name,
+			host,
+		)
 		return ""
 	}
 	port := int(l.service.Port.Number)

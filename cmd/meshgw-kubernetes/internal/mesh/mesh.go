@@ -55,7 +55,13 @@ func Open(ctx context.Context, client *api.Client) (*Mesh, error) {
 		source:  name,
 		sets:    source.EndpointSets(client, api.EndpointSetRequest{}),
 		secrets: source.Secrets(client),
-		table:   source.Table{Client: client, Source: name, Message: "changed in Kubernetes", StandIn: derive.Failing, Describe: message},
+		table: source.Table{
+			Client:   client,
+			Source:   name,
+			Message:  "changed in Kubernetes",
+			StandIn:  derive.Failing,
+			Describe: message,
+		},
 	}, nil
 }
 

@@ -48,14 +48,20 @@ type IngressCounts struct{ Same, Different, Closed int }
 // New returns the Monitor of a replica that is not the leader.
 func New() *Monitor {
 	m := &Monitor{registry: prometheus.NewRegistry()}
-	m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	m.registry.MustRegister(
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
 	const prefix = "meshgw_kubernetes_"
 	add := promauto.With(m.registry)
 	gauge := func(name, help string) prometheus.Gauge {
 		return add.NewGauge(prometheus.GaugeOpts{Name: prefix + name, Help: help})
 	}
 	m.leader = gauge("leader", "1 if this replica is the leader, and 0 otherwise.")
-	m.lastSync = gauge("last_sync_timestamp_seconds", "Unix time at which this replica last brought the mesh up to date.")
+	m.lastSync = gauge(
+		"last_sync_timestamp_seconds",
+		"Unix time at which this replica last brought the mesh up to date.",
+	)
 	m.routes = gauge("routes", "Routes that the leader has made of the cluster's objects.")
 	m.refused = gauge("refused_objects", "Routes, listeners, secrets and endpoint sets that the mesh has refused.")
 	m.ingresses = add.NewGaugeVec(prometheus.GaugeOpts{
@@ -165,7 +171,12 @@ func (m *Monitor) probe(check func() error) http.HandlerFunc {
 
 // Serve serves Handler at an address until ctx ends.
 func (m *Monitor) Serve(ctx context.Context, address string) error {
-	server := &http.Server{Addr: address, Handler: m.Handler(), ReadTimeout: 10 * time.Second, WriteTimeout: 30 * time.Second}
+	server := &http.Server{
+		Addr:         address,
+		Handler:      m.Handler(),
+		ReadTimeout:  10 * time.Second,
+		WriteTimeout: 30 * time.Second,
+	}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve probes and metrics: %w", err)
