@@ -81,7 +81,8 @@ func (s *settings) check(ctx context.Context, out io.Writer, printsRoutes bool) 
 			kind = "error"
 			faults++
 		}
-		report.WriteString(printable.Line(fmt.Sprintf("%s: container %s: %s: %s", kind, n.Container, n.Label, n.Text)) + "\n")
+		line := fmt.Sprintf("%s: container %s: %s: %s", kind, n.Container, n.Label, n.Text)
+		report.WriteString(printable.Line(line) + "\n")
 	}
 	if s.readsTraefik {
 		report.WriteString("note: " + traefik.Caveat + "\nnote: " + traefik.Slashes + "\n")

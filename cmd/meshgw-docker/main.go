@@ -13,7 +13,7 @@ import (
 )
 
 func main() {
-	zerolog.MessageFieldName = "msg" // as in the log of nodes
+	zerolog.MessageFieldName = "msg" // the log of nodes uses the same name
 	cli.Main(run)
 }
 

@@ -40,7 +40,8 @@ type settings struct {
 
 func (s *settings) addFlags(root *cobra.Command) {
 	root.Flags().StringVar(&s.nodeURL, "node", api.DefaultURL, "admin `URL` of this host's node")
-	root.Flags().DurationVar(&s.lifetime, "lifetime", 10*time.Second, "how long the node keeps using the containers' addresses while this program is down, as a `DURATION`")
+	const usage = "how long the node keeps using the containers' addresses while this program is down, as a `DURATION`"
+	root.Flags().DurationVar(&s.lifetime, "lifetime", 10*time.Second, usage)
 
 	flags := root.PersistentFlags()
 	flags.StringSliceVar(&s.plan.Hosts, "hosts", nil, "host `NAMES` or wildcards that labels may claim, separated by commas (default: any)")
@@ -93,7 +94,8 @@ func (s *settings) complete() (err error) {
 func (s *settings) completeTraefik() (err error) {
 	hasEntryPoints := len(s.traefik.EntryPoints)+len(s.traefik.DefaultEntryPoints) > 0
 	hasTLS := s.traefik.TLS != routetable.UpstreamTLS{}
-	if !s.readsTraefik && (s.traefik.ExposedByDefault || hasEntryPoints || hasTLS || s.traefikFile != "") {
+	hasTraefikFlag := s.traefik.ExposedByDefault || hasEntryPoints || hasTLS || s.traefikFile != ""
+	if !s.readsTraefik && hasTraefikFlag {
 		return errors.New("the flags that begin with --traefik- need --traefik")
 	}
 	if s.traefik.TLS.InsecureSkipVerify && s.traefik.TLS.CA != "" {

@@ -22,8 +22,11 @@ func readTraefikFile(path string) (*traefik.File, error) {
 	}
 	file := traefik.NewFile()
 	err = filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || (name != root && !traefik.IsConfiguration(name)) {
+		if err != nil || entry.IsDir() {
 			return err
+		}
+		if name != root && !traefik.IsConfiguration(name) {
+			return nil
 		}
 		data, err := os.ReadFile(name)
 		if err != nil {
@@ -54,8 +57,10 @@ func (s *settings) reloadTraefikFile(log zerolog.Logger, known map[string]bool) 
 	case file != nil:
 		file.KeepFrom(s.traefik.File)
 		s.traefik.File = file
-		report(zerolog.ErrorLevel, "could not read --traefik-file; its previous content, if any, stays in use", file.BrokenFiles()...)
-		report(zerolog.WarnLevel, "an object in --traefik-file is faulty; its previous content, if any, stays in use", file.FaultyObjects()...)
+		const brokenMessage = "could not read --traefik-file; its previous content, if any, stays in use"
+		report(zerolog.ErrorLevel, brokenMessage, file.BrokenFiles()...)
+		const faultyMessage = "an object in --traefik-file is faulty; its previous content, if any, stays in use"
+		report(zerolog.WarnLevel, faultyMessage, file.FaultyObjects()...)
 	}
 	return faults
 }

@@ -91,14 +91,17 @@ type inspection struct {
 		StopSignal   string
 	}
 
-	isCurrent bool // it was made or confirmed in this listing
+	isCurrent bool // the inspection was made or confirmed in this listing
 }
 
 // agreesWith reports whether the health is still that of the summary, whose Status is a text such as
 // "Up 2 seconds (health: starting)". The configuration never changes.
 func (i *inspection) agreesWith(s *summary) bool {
 	health := i.State.Health.Status
-	return s.State != "running" || health == "" || health == "none" || strings.HasSuffix(s.Status, "("+health+")") || strings.HasSuffix(s.Status, " "+health+")")
+	if s.State != "running" || health == "" || health == "none" {
+		return true
+	}
+	return strings.HasSuffix(s.Status, "("+health+")") || strings.HasSuffix(s.Status, " "+health+")")
 }
 
 // List returns the containers. It inspects the containers whose labels wanted accepts, if they are new or their state
@@ -160,7 +163,7 @@ func (c *Client) inspect(ctx context.Context, id string, into **inspection) (tim
 	switch err := c.get(ctx, "/containers/"+url.PathEscape(id)+"/json", result); {
 	case err == nil:
 		*into = result
-	case !errors.Is(err, errNotFound): // which means that it was removed after the listing
+	case !errors.Is(err, errNotFound): // errNotFound means that the container was removed after the listing
 		return failedAt, fmt.Errorf("inspect the container %.12s: %w", id, err)
 	}
 	return time.Time{}, nil
@@ -178,7 +181,9 @@ func combine(s *summary, details *inspection) Listed {
 		}
 	}
 	l.IsRunning = s.State == "running"
-	l.IsReady = l.IsRunning && details.isCurrent && details.State.Status == s.State && slices.Contains([]string{"", "none", "healthy"}, details.State.Health.Status)
+	isHealthy := slices.Contains([]string{"", "none", "healthy"}, details.State.Health.Status)
+	isConfirmed := details.isCurrent && details.State.Status == s.State
+	l.IsReady = l.IsRunning && isConfirmed && isHealthy
 	l.IsOnHost = s.HostConfig.NetworkMode == "host"
 	if other, ok := strings.CutPrefix(s.HostConfig.NetworkMode, "container:"); ok {
 		l.NetworkOf = other
@@ -244,7 +249,8 @@ func (c *Client) get(ctx context.Context, path string, into any) error {
 func (c *Client) open(ctx context.Context, path string) (io.ReadCloser, error) {
 	prefix := c.version.Load()
 	if prefix == nil {
-		response, err := c.send(ctx, http.MethodHead, "/_ping") // a proxy for the socket may allow only one of the methods
+		// A proxy for the socket may allow only one of the methods.
+		response, err := c.send(ctx, http.MethodHead, "/_ping")
 		if err != nil {
 			response, err = c.send(ctx, http.MethodGet, "/_ping")
 		}

@@ -19,10 +19,11 @@ type Container struct {
 	Ports   []int     // the exposed TCP ports, in ascending order
 
 	IsRunning bool
-	IsReady   bool // it runs, is healthy if it has a health check, and has not got its stop signal
-	IsRemoved bool // it was removed less than a minute ago
+	// IsReady means that the container runs, is healthy if it has a health check, and has not got its stop signal.
+	IsReady   bool
+	IsRemoved bool // the container was removed less than a minute ago
 
-	IsOnHost  bool                  // it uses the host's network
+	IsOnHost  bool                  // the container uses the host's network
 	Addresses map[string]netip.Addr // by network name
 }
 
@@ -55,5 +56,9 @@ func signalNumber(name string) int {
 			return number + offset
 		}
 	}
-	return map[string]int{"HUP": 1, "INT": 2, "QUIT": 3, "ABRT": 6, "KILL": 9, "USR1": 10, "USR2": 12, "ALRM": 14, "TERM": 15, "WINCH": 28, "PWR": 30}[name]
+	numbers := map[string]int{
+		"HUP": 1, "INT": 2, "QUIT": 3, "ABRT": 6, "KILL": 9, "USR1": 10,
+		"USR2": 12, "ALRM": 14, "TERM": 15, "WINCH": 28, "PWR": 30,
+	}
+	return numbers[name]
 }

@@ -56,7 +56,8 @@ func (e *Event) Matters() bool {
 	if e.Type == "network" {
 		return action == "connect" || action == "disconnect"
 	}
-	return e.Type == "container" && slices.Contains([]string{"create", "start", "health_status", "kill", "die", "pause", "unpause", "rename", "destroy"}, action)
+	actions := []string{"create", "start", "health_status", "kill", "die", "pause", "unpause", "rename", "destroy"}
+	return e.Type == "container" && slices.Contains(actions, action)
 }
 
 // Note takes an event into account. The caller has to list the containers afterwards.
@@ -137,7 +138,9 @@ func (v *Inventory) Replace(now time.Time, mark uint64, all []Listed) {
 		}
 	}
 	isCurrent := mark == v.events // otherwise a missing container may just be newer than the listing
-	maps.DeleteFunc(v.holds, func(h hold, event uint64) bool { return event <= mark || (isCurrent && !present[h.container]) })
+	maps.DeleteFunc(v.holds, func(h hold, event uint64) bool {
+		return event <= mark || (isCurrent && !present[h.container])
+	})
 	maps.DeleteFunc(v.signals, func(id string, _ *signals) bool { return isCurrent && !present[id] })
 }
 
@@ -152,7 +155,11 @@ func (v *Inventory) Containers() []Container {
 		l.IsOnHost = owner.IsOnHost
 		l.Addresses = v.addresses(&owner)
 		isCutOff := len(l.Addresses) == 0 && len(owner.Addresses) > 0
-		l.IsReady = l.IsReady && v.isUp(&l) && v.isUp(&owner) && !isCutOff && !v.isStopping(&l)
+		l.IsReady = l.IsReady &&
+			v.isUp(&l) &&
+			v.isUp(&owner) &&
+			!isCutOff &&
+			!v.isStopping(&l)
 		all = append(all, l.Container)
 	}
 	return all
@@ -188,5 +195,6 @@ func (v *Inventory) addresses(l *Listed) map[string]netip.Addr {
 // A stop has no deadline, because the engine does not report the timeout of `docker stop -t`.
 func (v *Inventory) isStopping(l *Listed) bool {
 	s := v.signals[l.ID]
-	return s != nil && slices.ContainsFunc([]int{l.StopSignal, sigterm, sigkill}, func(signal int) bool { return s.sent[signal].After(l.Started) })
+	wasSent := func(signal int) bool { return s.sent[signal].After(l.Started) }
+	return s != nil && slices.ContainsFunc([]int{l.StopSignal, sigterm, sigkill}, wasSent)
 }

@@ -153,7 +153,9 @@ func (w *Watcher) list(ctx context.Context) error {
 	// The first listing should be complete, or the missing containers lose the routes of an earlier run. But a container
 	// that can never be inspected must not keep the others out of service.
 	isOverdue := w.attempts >= firstAttempts && slices.ContainsFunc(all, func(l Listed) bool { return l.IsReady })
-	if err == nil || isOverdue || (all != nil && w.hasListed) { // only this goroutine writes hasListed
+	// Only this goroutine writes hasListed, so reading it needs no lock.
+	isLaterListing := all != nil && w.hasListed
+	if err == nil || isOverdue || isLaterListing {
 		w.update(func() {
 			w.inventory.Replace(time.Now(), mark, all)
 			w.hasListed = true

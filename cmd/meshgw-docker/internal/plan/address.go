@@ -53,7 +53,9 @@ func (s *Settings) reaches(c *engine.Container, network string) bool {
 	if len(s.Networks) > 0 {
 		return slices.Contains(s.Networks, network)
 	}
-	return slices.ContainsFunc(s.Subnets, func(subnet netip.Prefix) bool { return subnet.Contains(c.Addresses[network]) })
+	return slices.ContainsFunc(s.Subnets, func(subnet netip.Prefix) bool {
+		return subnet.Contains(c.Addresses[network])
+	})
 }
 
 // isNetwork reports whether a label of c means the network name. Compose puts the project before a network's name.

@@ -17,7 +17,7 @@ type decoded struct {
 	route                 routetable.Route
 	upstream              routetable.Upstream
 	routeErr, upstreamErr error
-	digest                string // of the route, and of the protocol that the container speaks
+	digest                string // a digest of the route, and of the protocol that the container speaks
 }
 
 // beginPlan forgets the labels that the last plan has not used.
@@ -38,7 +38,7 @@ func (c *Cache) decode(name string, hosts []string, labels map[string]string) de
 		shared := d.route // without the names, which differ between hosts
 		shared.Name = ""
 		shared.Upstream = ""
-		shared.ResponseHeaders = nil // they do not decide which requests reach the container
+		shared.ResponseHeaders = nil // these headers do not decide which requests reach the container
 		shared.Hosts = slices.Sorted(slices.Values(hosts))
 		d.digest = Digest(shared, scheme(&d.upstream), d.upstream.Protocol)
 	}

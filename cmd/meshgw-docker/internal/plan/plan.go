@@ -103,7 +103,9 @@ func (p *Plan) Name(s *Service, part string) string {
 func (p *Plan) AddRoute(s *Service, label string, r routetable.Route) {
 	if len(p.settings.Hosts) > 0 {
 		r.Hosts = slices.DeleteFunc(hostsOf(&r), func(host string) bool {
-			isAllowed := slices.ContainsFunc(p.settings.Hosts, func(pattern string) bool { return covers(pattern, host) })
+			isAllowed := slices.ContainsFunc(p.settings.Hosts, func(pattern string) bool {
+				return covers(pattern, host)
+			})
 			if !isAllowed {
 				p.Fault(s.Newest, label, "--hosts does not allow the host %q, so it is not served", host)
 			}
@@ -114,9 +116,12 @@ func (p *Plan) AddRoute(s *Service, label string, r routetable.Route) {
 		}
 	}
 	r.Created = s.created()
-	r.IgnoreWarnings = append(slices.Clone(r.IgnoreWarnings), "shadowed") // each host of a service writes an equal route
+	// Each host of a service writes an equal route.
+	r.IgnoreWarnings = append(slices.Clone(r.IgnoreWarnings), "shadowed")
 	claim := scopeOf(&r)
-	if other := p.claims[claim]; other != nil && other != s && other.Newest.IsRunning && s.Newest.IsRunning {
+	other := p.claims[claim]
+	isClaimed := other != nil && other != s
+	if isClaimed && other.Newest.IsRunning && s.Newest.IsRunning {
 		p.Remark(s.Newest, label, "the container %s has a route for the same requests, and the route of the newer container wins", other.Newest.Name)
 	}
 	p.claims[claim] = s
@@ -207,11 +212,17 @@ func covers(pattern, host string) bool {
 
 // scopeOf returns a text that is equal for routes that compete for the same requests.
 func scopeOf(r *routetable.Route) string {
-	text, _ := json.Marshal(routetable.Route{Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Precedence: r.Precedence}) // never fails
+	scope := routetable.Route{Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Precedence: r.Precedence}
+	text, _ := json.Marshal(scope) // never fails
 	return string(text)
 }
 
 // scopeAt is like scopeOf for one of the route's hosts.
 func scopeAt(r *routetable.Route, host string) string {
-	return scopeOf(&routetable.Route{Hosts: []string{host}, Match: r.Match, Listeners: r.Listeners, Precedence: r.Precedence})
+	return scopeOf(&routetable.Route{
+		Hosts:      []string{host},
+		Match:      r.Match,
+		Listeners:  r.Listeners,
+		Precedence: r.Precedence,
+	})
 }

@@ -55,7 +55,8 @@ func ReadRivals(document []byte) (Rivals, error) {
 			rivals[service][host] = &offer{created: r.Created}
 		}
 		o := rivals[service][host]
-		o.scopes = append(o.scopes, scopeOf(&routetable.Route{Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Precedence: r.Precedence}))
+		scope := &routetable.Route{Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Precedence: r.Precedence}
+		o.scopes = append(o.scopes, scopeOf(scope))
 		o.hosts = append(o.hosts, hostsOf(&routetable.Route{Hosts: r.Hosts})...)
 	}
 	for _, u := range scopes.Upstreams {
@@ -129,7 +130,9 @@ func (p *Plan) Yield(peers Peers) (*routetable.Spec, []Note) {
 		}
 	}
 	table := p.Table
-	table.Routes = slices.DeleteFunc(slices.Clone(table.Routes), func(r routetable.Route) bool { return isWithdrawn[p.owners[r.Name]] })
+	table.Routes = slices.DeleteFunc(slices.Clone(table.Routes), func(r routetable.Route) bool {
+		return isWithdrawn[p.owners[r.Name]]
+	})
 	return &table, notes
 }
 
@@ -198,7 +201,8 @@ func (p *Peers) disagreements(own, service string, ours *offer) (texts []string)
 		theirs := p.Rivals[service][host]
 		wins := theirs.created+host+"." < ours.created+own+"." // like the route table, it breaks ties by name
 		if wins && theirs.content != written.content && overlap(theirs.hosts, ours.hosts) {
-			texts = append(texts, fmt.Sprintf("the host %s has other labels for the service %s; they are newer, so they win where both match", host, service))
+			const format = "the host %s has other labels for the service %s; they are newer, so they win where both match"
+			texts = append(texts, fmt.Sprintf(format, host, service))
 		}
 	}
 	return texts
@@ -214,7 +218,10 @@ func (p *Peers) abandoned(own *Plan) map[string][]string {
 	for service, offers := range p.Rivals {
 		for host, o := range offers {
 			isServedHere := slices.ContainsFunc(o.sets, func(set string) bool { return own.Sets[set] != "" })
-			if isRunning[host] || len(o.sets) == 0 || isServedHere || p.serves(o) {
+			if isRunning[host] ||
+				len(o.sets) == 0 ||
+				isServedHere ||
+				p.serves(o) {
 				continue
 			}
 			text := fmt.Sprintf("the host %s is down, and no container has the labels of its routes for the service %s; "+

@@ -57,7 +57,9 @@ func group(containers []engine.Container, wanted func(labels map[string]string) 
 			s.Newest = c
 		}
 	}
-	return slices.SortedFunc(maps.Values(byID), func(a, b *Service) int { return strings.Compare(a.id(), b.id()) })
+	return slices.SortedFunc(maps.Values(byID), func(a, b *Service) int {
+		return strings.Compare(a.id(), b.id())
+	})
 }
 
 func serviceOf(c *engine.Container) *Service {
@@ -93,14 +95,18 @@ func CompareAge(a, b *engine.Container) int {
 		}
 		return 1
 	}
-	return cmp.Or(cmp.Compare(rank(a), rank(b)), a.Created.Compare(b.Created), strings.Compare(a.ID, b.ID))
+	return cmp.Or(
+		cmp.Compare(rank(a), rank(b)),
+		a.Created.Compare(b.Created),
+		strings.Compare(a.ID, b.ID),
+	)
 }
 
 // component returns text as a part of a name that is valid for objects, sets and secrets. Different texts get different
 // results, because a text that has to be changed gets a hash.
 func component(text string) string {
 	const maxLength = 31 // four components and their dots fit in a name
-	const hashLength = 9 // with the dash
+	const hashLength = 9 // includes the dash
 	clean := strings.Trim(strings.Map(func(r rune) rune {
 		if ('a' <= r && r <= 'z') || ('0' <= r && r <= '9') || r == '_' {
 			return r

@@ -61,7 +61,8 @@ func (p *Publisher) Run(ctx context.Context) {
 
 // repeat calls write for each new plan, and at least once in each interval. It logs each error and note when it appears.
 func (p *Publisher) repeat(ctx context.Context, what string, in *inbox, interval time.Duration, write func(context.Context, *plan.Plan) ([]plan.Note, error)) {
-	const timeout = 30 * time.Second // for a node that accepts connections but does not respond
+	// The timeout ends the wait for a node that accepts connections but does not respond.
+	const timeout = 30 * time.Second
 	var logged map[plan.Note]bool
 	failure := ""
 	for pause := interval; ; {

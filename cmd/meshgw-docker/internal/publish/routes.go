@@ -24,7 +24,7 @@ type routeWriter struct {
 	secrets source.Values
 
 	compared    time.Time
-	digest      string // of the table from which the rivals were read
+	digest      string // the digest of the table from which the rivals were read
 	peers       plan.Peers
 	hasRefusals bool
 	neighbour   string // another node in the region of this host's node
@@ -62,7 +62,8 @@ func (w *routeWriter) write(ctx context.Context, current *plan.Plan) ([]plan.Not
 		return nil, err
 	}
 	w.hasRefusals = len(refused) > 0
-	return slices.Concat(current.Notes, disagreements, refusals(current, refused)), w.secrets.RemoveOthers(ctx, current.Secrets)
+	notes := slices.Concat(current.Notes, disagreements, refusals(current, refused))
+	return notes, w.secrets.RemoveOthers(ctx, current.Secrets)
 }
 
 // closeWithoutSecret replaces the routes whose password file the mesh has refused. The secret keeps its previous content,

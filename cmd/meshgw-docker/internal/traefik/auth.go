@@ -34,7 +34,9 @@ func (c *chain) basicAuth(d definition, o options) error {
 			return errors.New("a password is hashed with neither bcrypt nor MD5; in a Compose file, write each $ as $$")
 		}
 	}
-	basic.File = c.plan.AddSecret(c.ownerOf(d).service, Prefix+"http.middlewares."+d.name, d.name, strings.Join(users, "\n")+"\n")
+	label := Prefix + "http.middlewares." + d.name
+	file := strings.Join(users, "\n") + "\n"
+	basic.File = c.plan.AddSecret(c.ownerOf(d).service, label, d.name, file)
 	c.route.Auth = append(c.route.Auth, routetable.Auth{Basic: basic})
 	return nil
 }
@@ -43,7 +45,9 @@ func (c *chain) basicAuth(d definition, o options) error {
 func (c *chain) changesHeader(name string) bool {
 	_, isChanged := c.request[name]
 	return isChanged || slices.ContainsFunc(c.route.Auth, func(a routetable.Auth) bool {
-		return a.Forward != nil && slices.ContainsFunc(a.Forward.CopyHeaders, func(copied string) bool { return strings.EqualFold(copied, name) })
+		return a.Forward != nil && slices.ContainsFunc(a.Forward.CopyHeaders, func(copied string) bool {
+			return strings.EqualFold(copied, name)
+		})
 	})
 }
 
@@ -62,7 +66,7 @@ func (c *chain) forwardAuth(d definition, o options) error {
 	}
 	forward := &routetable.ForwardAuth{URL: o.take("address"), CopyHeaders: o.takeList("authresponseheaders"), RequestHeaders: headerOps(seen)}
 	c.route.Auth = append(c.route.Auth, routetable.Auth{Forward: forward})
-	for _, name := range forward.CopyHeaders { // they replace what earlier middlewares have set or removed
+	for _, name := range forward.CopyHeaders { // these headers replace what earlier middlewares have set or removed
 		delete(c.request, strings.ToLower(name))
 	}
 	if o.take("maxresponsebodysize") != "" {

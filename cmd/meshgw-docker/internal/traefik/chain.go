@@ -83,7 +83,11 @@ func (d *definition) hasType(types ...string) bool {
 // counts as a guard, because the missing middleware may be one.
 func guardsOf(middlewares []definition, fault error) (guards []string) {
 	for _, d := range middlewares {
-		if !d.hasType("addprefix", "buffering", "compress", "headers", "redirectregex", "redirectscheme", "replacepath", "replacepathregex", "retry", "stripprefix") {
+		isHarmless := d.hasType(
+			"addprefix", "buffering", "compress", "headers", "redirectregex", "redirectscheme",
+			"replacepath", "replacepathregex", "retry", "stripprefix",
+		)
+		if !isHarmless {
 			guards = append(guards, d.name)
 		}
 	}

@@ -19,10 +19,11 @@ type container struct {
 
 	routers, services, middlewares map[string]options
 
-	hasRouters, hasServices bool // its labels define them, so they are not Traefik's defaults
+	// hasRouters and hasServices are true if the labels define routers or services, and false for Traefik's defaults.
+	hasRouters, hasServices bool
 	hasTCPRouters           bool
 
-	digest     string // of its routers and their middlewares
+	digest     string // a digest of its routers and their middlewares
 	isMisspelt bool   // Traefik would reject its labels
 	isClosed   bool   // all of its routers respond with 503
 }
@@ -151,7 +152,8 @@ func defaultName(c *engine.Container) string {
 	if project := c.Labels[plan.ComposeProject]; project != "" {
 		name = c.Labels[plan.ComposeService] + "_" + project
 	}
-	return strings.Join(strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }), "-")
+	isSeparator := func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }
+	return strings.Join(strings.FieldsFunc(strings.ToLower(name), isSeparator), "-")
 }
 
 // digest covers everything that decides which requests reach a container: its routers, the middlewares that they resolve

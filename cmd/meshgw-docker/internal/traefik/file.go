@@ -45,7 +45,7 @@ type object struct {
 	file    string
 	err     error // why it cannot be used
 
-	mayAskForCertificates bool // it is faulty, and may be TLS options with clientAuth
+	mayAskForCertificates bool // the object is faulty, and may be TLS options with clientAuth
 }
 
 // NewFile returns an empty File.
@@ -63,7 +63,8 @@ func (f *File) Add(name string, data []byte) {
 	d, err := decodeFile(name, data)
 	if err != nil {
 		f.broken[name] = fmt.Errorf("%s: %w", name, err)
-		f.hidesClientAuth[name] = mentionsClientAuth(strings.ReplaceAll(string(data), "\x00", "")) // also in UTF-16
+		// Removing the zero bytes also finds the word in a UTF-16 file.
+		f.hidesClientAuth[name] = mentionsClientAuth(strings.ReplaceAll(string(data), "\x00", ""))
 		return
 	}
 	for _, s := range sections {

@@ -26,7 +26,7 @@ type chain struct {
 	path              pathChange
 	request, response map[string]string // the headers to set; an empty value removes the header
 
-	detours    []routetable.Route // they redirect some of the paths
+	detours    []routetable.Route // the routes that redirect some of the paths
 	redirected []routetable.Paths // the paths of the detours
 }
 
@@ -87,7 +87,7 @@ func (c *chain) apply(d definition) (err error) {
 	}
 	kind := slices.Collect(maps.Keys(kinds))[0]
 	o := kinds[kind]
-	o.take("") // as in compress=true
+	o.take("") // a label such as compress=true has an option without a name
 	switch kind {
 	case "stripprefix", "addprefix", "replacepath", "replacepathregex":
 		err = c.changePath(kind, o)
@@ -132,12 +132,15 @@ func (c *chain) changePath(kind string, o options) (err error) {
 		c.path.replacement = o.take("path")
 		return nil
 	case "replacepathregex":
-		c.path.pattern, err = parseSubstitution(strings.TrimSpace(o.take("regex")), strings.TrimSpace(o.take("replacement")))
+		regex := strings.TrimSpace(o.take("regex"))
+		replacement := strings.TrimSpace(o.take("replacement"))
+		c.path.pattern, err = parseSubstitution(regex, replacement)
 	}
 	if before.pattern != nil || (kind == "replacepathregex" && before.isSet()) {
 		return errors.New("replacepathregex cannot be combined with another change of the path")
 	}
-	if before.add != "" || before.replacement != "" || (kind == "stripprefix" && len(before.strip) > 0) {
+	stripsTwice := kind == "stripprefix" && len(before.strip) > 0
+	if before.add != "" || before.replacement != "" || stripsTwice {
 		return errors.New("of several changes to the path, only stripprefix followed by addprefix is supported")
 	}
 	return err

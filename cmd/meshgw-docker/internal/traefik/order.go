@@ -27,7 +27,9 @@ func (t *translator) order(all []*router) {
 	}
 	for _, r := range all {
 		for _, other := range all {
-			if other.name == r.name && r.owner.IsReady && other.owner.IsReady && !other.owner.isMisspelt && !maps.Equal(other.options, r.options) {
+			areReady := r.owner.IsReady && other.owner.IsReady
+			isRival := other.name == r.name && areReady && !other.owner.isMisspelt
+			if isRival && !maps.Equal(other.options, r.options) {
 				r.err = fmt.Errorf("the container %s defines the router differently", other.owner.Name)
 			}
 		}
@@ -62,7 +64,7 @@ func setPrecedences(all []*router) {
 		default:
 			r.precedence = 2 * int(r.priority)
 		}
-		if r.usesTLS { // on an entry point with TLS, it wins over an equal router without TLS
+		if r.usesTLS { // on an entry point with TLS, this router wins over an equal router without TLS
 			r.precedence++
 		}
 		if !r.owner.IsReady {
@@ -70,7 +72,8 @@ func setPrecedences(all []*router) {
 		}
 	}
 	for _, r := range all {
-		if own := waiting[r.owner]; own != nil { // they keep their order, because another host may have a ready replica
+		// The routers of a waiting container keep their order, because another host may have a ready replica.
+		if own := waiting[r.owner]; own != nil {
 			slices.Sort(own)
 			r.precedence = lowestPrecedence + 2*(1+slices.Index(own, r.precedence))
 		}
@@ -89,7 +92,9 @@ func (t *translator) spread(r *router, all []*router) {
 				r.listeners = append(r.listeners, listener)
 			}
 		}
-		if !r.usesTLS && other.usesTLS && other.owner == r.owner && other.precedence < r.precedence && lacksAny(r.guards, other.guards) {
+		outranksSibling := other.owner == r.owner && other.precedence < r.precedence
+		outranksTLS := !r.usesTLS && other.usesTLS && outranksSibling
+		if outranksTLS && lacksAny(r.guards, other.guards) {
 			r.closedOn["https"] = fmt.Errorf("whether this router or the router %s guards HTTPS requests depends on Traefik's entry points: name the router's entrypoints", other.name)
 		}
 	}
@@ -117,7 +122,9 @@ func fallbacks(r *router, alternative *term, all []*router) (found []*router) {
 		if other == r || !isSameContainer || other.precedence >= r.precedence {
 			continue
 		}
-		sharesListener := slices.ContainsFunc(other.listeners, func(listener string) bool { return slices.Contains(r.listeners, listener) })
+		sharesListener := slices.ContainsFunc(other.listeners, func(listener string) bool {
+			return slices.Contains(r.listeners, listener)
+		})
 		if sharesListener && other.mayMatch(alternative) {
 			found = append(found, other)
 		}
@@ -132,7 +139,9 @@ func closeRepeatable(r *router, alternative *term, all []*router) {
 		return
 	}
 	others := fallbacks(r, alternative, all)
-	i := slices.IndexFunc(others, func(other *router) bool { return len(r.guards) == 0 || lacksAny(other.guards, r.guards) })
+	i := slices.IndexFunc(others, func(other *router) bool {
+		return len(r.guards) == 0 || lacksAny(other.guards, r.guards)
+	})
 	if i < 0 {
 		return
 	}
@@ -157,7 +166,8 @@ func hostsOf(r *router, alternative *term, all []*router) []string {
 	hosts := []string{alternative.hostOrAny()}
 	for _, other := range all {
 		for _, t := range other.terms {
-			if other.precedence < r.precedence && t.host != "" && alternative.coversHost(t.host) && !slices.Contains(hosts, t.host) {
+			isOutranked := other.precedence < r.precedence && t.host != ""
+			if isOutranked && alternative.coversHost(t.host) && !slices.Contains(hosts, t.host) {
 				hosts = append(hosts, t.host)
 			}
 		}

@@ -30,7 +30,10 @@ type path struct {
 // includes reports whether p is known to match every path that other matches.
 func (p path) includes(other path) bool {
 	isLiteral := other.kind == exactPath || other.kind == pathPrefix
-	return p.kind == anyPath || p == other || (p.kind == pathPrefix && isLiteral && strings.HasPrefix(other.text, p.text))
+	if p.kind == anyPath || p == other {
+		return true
+	}
+	return p.kind == pathPrefix && isLiteral && strings.HasPrefix(other.text, p.text)
 }
 
 // match converts the condition. A prefix becomes a regular expression, because Traefik's /api also matches /apiary.
@@ -100,7 +103,8 @@ func (c *pathChange) branches(p path) ([]branch, error) {
 		matched, err := p.within(c.pattern.regex)
 		others := p.match()
 		others.Exclude = []routetable.Paths{{PathRegex: c.pattern.regex}}
-		return []branch{{match: matched, rewrite: &routetable.Rewrite{PathTemplate: c.pattern.result}}, {match: others}}, err
+		rewrite := &routetable.Rewrite{PathTemplate: c.pattern.result}
+		return []branch{{match: matched, rewrite: rewrite}, {match: others}}, err
 	case len(c.strip) == 0 && c.add == "":
 		return []branch{{match: p.match()}}, nil
 	case p.kind == pathPattern:
@@ -110,7 +114,9 @@ func (c *pathChange) branches(p path) ([]branch, error) {
 	}
 	var all []branch
 	for i, prefix := range c.strip {
-		isHidden := slices.ContainsFunc(c.strip[:i], func(earlier string) bool { return strings.HasPrefix(prefix, earlier) })
+		isHidden := slices.ContainsFunc(c.strip[:i], func(earlier string) bool {
+			return strings.HasPrefix(prefix, earlier)
+		})
 		if strings.HasPrefix(p.text, prefix) {
 			return append(all, c.branch(p, prefix)), nil
 		}
@@ -132,5 +138,9 @@ func (c *pathChange) branch(p path, prefix string) branch {
 	if p.text == prefix && !strings.HasSuffix(prefix, "/") {
 		dropped += "/?"
 	}
-	return branch{routetable.Match{PathRegex: dropped + "(" + regexp.QuoteMeta(rest) + ".*)"}, &routetable.Rewrite{PathTemplate: start + "$1"}, prefix}
+	return branch{
+		routetable.Match{PathRegex: dropped + "(" + regexp.QuoteMeta(rest) + ".*)"},
+		&routetable.Rewrite{PathTemplate: start + "$1"},
+		prefix,
+	}
 }

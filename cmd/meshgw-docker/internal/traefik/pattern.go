@@ -29,7 +29,7 @@ func withEscapes(pattern string) string {
 		}
 		member := regexp.MustCompile(class)
 		if repetition != "" && member.ReplaceAllString("%0123456789ABCDEF", "") == "" {
-			return text // it matches the escapes byte by byte
+			return text // the class already matches the escapes byte by byte
 		}
 		choices := append([]string{class}, escapesOf(parsed, member)...)
 		if len(choices) == 1 {
@@ -62,7 +62,7 @@ func escapesOf(class *syntax.Regexp, member *regexp.Regexp) (choices []string) {
 
 // substitution is a route's form of a regular expression and its replacement.
 type substitution struct {
-	regex  string // it matches the whole path
+	regex  string // matches the whole path
 	result string // $1 to $9 insert the groups of regex
 }
 

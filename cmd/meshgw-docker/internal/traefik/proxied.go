@@ -17,7 +17,8 @@ func (t *translator) addProxiedRoutes(all []*router) {
 	for _, r := range all {
 		own[r.owner] = append(own[r.owner], r)
 	}
-	var copies []*router // of all their routers, because one router can guard a part of another router's requests
+	// All routers of a container are copied, because one router can guard a part of another router's requests.
+	var copies []*router
 	isCopied := map[*container]bool{}
 	for _, r := range all {
 		if r == own[r.owner][0] {
@@ -47,7 +48,8 @@ func (t *translator) needsCopies(own, all []*router) bool {
 	c := own[0].owner
 	isNeeded := slices.ContainsFunc(own, func(r *router) bool { return r.upgradesScheme })
 	isPlain := !slices.ContainsFunc(own, func(r *router) bool { return !slices.Equal(r.listeners, []string{"http"}) })
-	if !isNeeded || !isPlain || c.hasTCPRouters || len(own) < len(c.routers) {
+	hasOtherRouters := c.hasTCPRouters || len(own) < len(c.routers)
+	if !isNeeded || !isPlain || hasOtherRouters {
 		return false
 	}
 	const cause = "the container redirects to HTTPS and has no router for it"
@@ -66,7 +68,8 @@ func (t *translator) needsCopies(own, all []*router) bool {
 // proxied returns a copy of a plain router for the listener https. The copies keep their order, but their precedence is
 // negative, so that the user's own routes win.
 func (r *router) proxied() *router {
-	isSecure := routetable.NameValue{Name: "x-forwarded-proto", ValueRegex: "(?i).*(?:https|wss).*"} // the node accepts both
+	// The node accepts both https and wss.
+	isSecure := routetable.NameValue{Name: "x-forwarded-proto", ValueRegex: "(?i).*(?:https|wss).*"}
 	proxied := *r
 	proxied.isProxied = true
 	proxied.listeners = []string{"https"}

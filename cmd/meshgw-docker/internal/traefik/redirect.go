@@ -159,7 +159,7 @@ func (c *chain) addDetour(s *substitution, status int) error {
 		return errors.New("a redirect after a change of the path is not supported")
 	}
 	to, err := url.Parse(s.result)
-	if err != nil || to.Fragment != "" || strings.Contains(to.Host, "$") || (to.Host == "" && !strings.HasPrefix(to.Path, "/")) {
+	if err != nil || !isDetourTarget(to) {
 		return errors.New("the replacement must be a URL or a path, with a slash between the host and a group of the path")
 	}
 	match, err := c.alternative.path.within(s.regex)
@@ -175,4 +175,12 @@ func (c *chain) addDetour(s *substitution, status int) error {
 	c.detours = append(c.detours, detour.finish(branch{match: match}))
 	c.redirected = append(c.redirected, routetable.Paths{PathRegex: s.regex})
 	return nil
+}
+
+// isDetourTarget reports whether to is a URL with a constant host, or an absolute path. Neither may have a fragment.
+func isDetourTarget(to *url.URL) bool {
+	if to.Fragment != "" || strings.Contains(to.Host, "$") {
+		return false
+	}
+	return to.Host != "" || strings.HasPrefix(to.Path, "/")
 }

@@ -50,7 +50,13 @@ func scopesOf(r *router, alternative *term, all []*router) (scopes []routetable.
 	}
 	for hosts := range slices.Chunk(hostsOf(r, alternative, all), check.MaxList) {
 		for _, listener := range r.listeners {
-			scopes = append(scopes, routetable.Route{Name: "router", Hosts: hosts, Listeners: []string{listener}, Precedence: new(r.precedence), TLS: tls})
+			scopes = append(scopes, routetable.Route{
+				Name:       "router",
+				Hosts:      hosts,
+				Listeners:  []string{listener},
+				Precedence: new(r.precedence),
+				TLS:        tls,
+			})
 		}
 	}
 	return scopes
@@ -105,7 +111,9 @@ func (t *translator) alsoClosed(r *router, alternative *term, all []*router) (na
 // yields reports whether the stand-in for an alternative matches far too much, and therefore yields to other routes
 // without hosts.
 func yields(r *router, alternative *term, hosts []string, all []*router) bool {
-	return alternative.unsupported != "" && slices.Equal(hosts, []string{"*"}) && len(fallbacks(r, alternative, all)) == 0
+	return alternative.unsupported != "" &&
+		slices.Equal(hosts, []string{"*"}) &&
+		len(fallbacks(r, alternative, all)) == 0
 }
 
 // standIn returns the route that responds to the requests of an alternative with 503.
@@ -161,8 +169,10 @@ func (t *translator) routes(r *router, alternative *term, scope routetable.Route
 		c.route.Upstream, err = t.upstream(r)
 	case c.path.isSet():
 		err = errors.New("a redirect after a change of the path is not supported")
-	case c.scheme() == "http" && to.Scheme == "https" && (to.Host == "" || to.Host == alternative.host):
-		r.upgradesScheme = true
+	case c.scheme() == "http" && to.Scheme == "https":
+		if to.Host == "" || to.Host == alternative.host {
+			r.upgradesScheme = true
+		}
 	}
 	if err != nil {
 		return nil, err

@@ -28,13 +28,14 @@ type router struct {
 	middlewares []definition
 	chainErr    error    // the fault that follows the middlewares, if any
 	guards      []string // see guardsOf
-	restricts   bool     // it may keep requests from its container, so they must not get to another router
+	// restricts means that the router may keep requests from its container, so they must not get to another router.
+	restricts bool
 
-	isEverywhere bool             // it names no entry points, so Traefik serves it on all of them
+	isEverywhere bool             // the router names no entry points, so Traefik serves it on all of them
 	closedOn     map[string]error // why it responds with 503 on a listener
 
-	upgradesScheme bool // it redirects plain requests to the same URL with HTTPS
-	isProxied      bool // it is a copy for the requests whose TLS a load balancer has ended
+	upgradesScheme bool // the router redirects plain requests to the same URL with HTTPS
+	isProxied      bool // the router is a copy for the requests whose TLS a load balancer has ended
 }
 
 // parseRouter returns nil for a router that gets no requests.
@@ -44,8 +45,11 @@ func (t *translator) parseRouter(d definition) *router {
 	r := &router{definition: d, label: Prefix + "http.routers." + d.name, service: localName(o.take("service")), closedOn: map[string]error{}}
 	r.middlewares, r.chainErr = t.resolve(c, o.takeList("middlewares"))
 	r.guards = guardsOf(r.middlewares, r.chainErr)
-	hidesPaths := slices.ContainsFunc(r.middlewares, func(d definition) bool { return d.hasType("redirectregex", "replacepath", "replacepathregex") })
-	r.restricts = len(r.guards) > 0 || hidesPaths || (r.service != "" && c.services[r.service] == nil)
+	hidesPaths := slices.ContainsFunc(r.middlewares, func(d definition) bool {
+		return d.hasType("redirectregex", "replacepath", "replacepathregex")
+	})
+	usesOtherService := r.service != "" && c.services[r.service] == nil
+	r.restricts = len(r.guards) > 0 || hidesPaths || usesOtherService
 	if o.take("rule") == "" {
 		t.plan.Remark(c.Container, r.label, "the router has no rule, so it gets %s; Traefik's defaultRule is not read", c.ruleOf(d.name))
 	}

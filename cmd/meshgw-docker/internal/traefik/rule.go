@@ -98,11 +98,14 @@ func negate(expression ast.Expr) ([]term, error) {
 	terms, err := expand(expression)
 	var negated term
 	for _, t := range terms {
-		if t.path.kind == anyPath || t.host != "" || t.unsupported != "" || len(t.rest.Methods)+len(t.rest.Headers)+len(t.rest.Query)+len(t.rest.Exclude) > 0 {
+		others := len(t.rest.Methods) + len(t.rest.Headers) + len(t.rest.Query) + len(t.rest.Exclude)
+		isPathOnly := t.path.kind != anyPath && t.host == "" && others == 0
+		if !isPathOnly || t.unsupported != "" {
 			return []term{{unsupported: "a negation of anything but paths"}}, err
 		}
 		m := t.path.match()
-		negated.rest.Exclude = append(negated.rest.Exclude, routetable.Paths{Path: m.Path, PathPrefix: m.PathPrefix, PathRegex: m.PathRegex})
+		excluded := routetable.Paths{Path: m.Path, PathPrefix: m.PathPrefix, PathRegex: m.PathRegex}
+		negated.rest.Exclude = append(negated.rest.Exclude, excluded)
 	}
 	return []term{negated}, err
 }
@@ -116,7 +119,8 @@ func matcher(call *ast.CallExpr) ([]term, error) {
 			args = append(args, text)
 		}
 	}
-	if name == nil || len(args) == 0 || len(args) != len(call.Args) || slices.Contains(args, "") {
+	hasArguments := len(args) > 0 && len(args) == len(call.Args) && !slices.Contains(args, "")
+	if name == nil || !hasArguments {
 		return nil, errors.New("the rule is malformed: a matcher needs arguments in backticks")
 	}
 	kind := strings.ToLower(name.Name)
@@ -125,9 +129,11 @@ func matcher(call *ast.CallExpr) ([]term, error) {
 	case isHeader && proxyHeader.MatchString(args[0]):
 		return []term{{unsupported: "a condition on the header " + args[0] + ", whose value a client could forge"}}, nil
 	case isHeader:
-		return []term{{rest: routetable.Match{Headers: []routetable.NameValue{{Name: args[0], Value: args[1]}}}}}, nil
+		headers := []routetable.NameValue{{Name: args[0], Value: args[1]}}
+		return []term{{rest: routetable.Match{Headers: headers}}}, nil
 	case kind == "query" && len(args) == 2 && !strings.Contains(args[0], "="):
-		return []term{{rest: routetable.Match{Query: []routetable.NameValue{{Name: args[0], Value: args[1]}}}}}, nil
+		query := []routetable.NameValue{{Name: args[0], Value: args[1]}}
+		return []term{{rest: routetable.Match{Query: query}}}, nil
 	}
 	var terms []term
 	for _, arg := range args { // Traefik 2 allows several alternatives
@@ -223,7 +229,9 @@ func intersect(a, b term) (both term, canMatch bool) {
 func (t *term) join(a, b []routetable.NameValue, isSameName func(x, y string) bool) []routetable.NameValue {
 	all := slices.Clone(a)
 	for _, condition := range b {
-		i := slices.IndexFunc(all, func(known routetable.NameValue) bool { return isSameName(known.Name, condition.Name) })
+		i := slices.IndexFunc(all, func(known routetable.NameValue) bool {
+			return isSameName(known.Name, condition.Name)
+		})
 		if i < 0 {
 			all = append(all, condition)
 		} else if all[i].Value != condition.Value {

@@ -129,7 +129,8 @@ func (t *translator) definitionsOf(name string, r *router) ([]definition, error)
 	all := []definition{{name, own, r.owner}}
 	for _, d := range t.services[name] {
 		isReplica := d.owner.digest == r.owner.digest || (r.owner.IsReady && !d.owner.hasRouters)
-		if d.owner != r.owner && d.owner.IsReady && isReplica && maps.Equal(d.options, own) {
+		isReadyReplica := d.owner != r.owner && d.owner.IsReady && isReplica
+		if isReadyReplica && maps.Equal(d.options, own) {
 			all = append(all, d)
 		}
 	}
@@ -152,7 +153,8 @@ func (t *translator) borrow(name string, r *router) ([]definition, error) {
 			if service := localName(o["service"]); service != "" && service != name {
 				continue
 			}
-			if lacksAny(r.guards, guardsOf(t.resolve(d.owner, o.takeList("middlewares")))) || t.checkTLSOptions(o["tls.options"]) != nil {
+			guards := guardsOf(t.resolve(d.owner, o.takeList("middlewares")))
+			if lacksAny(r.guards, guards) || t.checkTLSOptions(o["tls.options"]) != nil {
 				return nil, fmt.Errorf("the service %s belongs to the container %s, whose router %s has a guard that this router lacks", name, d.owner.Name, router)
 			}
 		}

@@ -32,9 +32,9 @@ type Settings struct {
 	ExposedByDefault bool
 	EntryPoints      map[string]string // the listener for each entry point, in addition to the usual names
 
-	DefaultEntryPoints []string // for routers that name none
+	DefaultEntryPoints []string // the entry points for routers that name none
 
-	TLS  routetable.UpstreamTLS // for containers that speak HTTPS
+	TLS  routetable.UpstreamTLS // the settings for containers that speak HTTPS
 	File *File                  // nil if the user has named no file
 }
 
@@ -100,5 +100,8 @@ func current(all []definition) []definition {
 	if len(ready) > 0 || len(all) == 0 {
 		return ready
 	}
-	return []definition{slices.MaxFunc(all, func(a, b definition) int { return plan.CompareAge(a.owner.Container, b.owner.Container) })}
+	newest := slices.MaxFunc(all, func(a, b definition) int {
+		return plan.CompareAge(a.owner.Container, b.owner.Container)
+	})
+	return []definition{newest}
 }
