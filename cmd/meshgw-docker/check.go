@@ -100,7 +100,12 @@ func noteSwarmTasks(p *plan.Plan, containers []engine.Container) {
 	for i := range containers {
 		c := &containers[i]
 		if service := c.Labels["com.docker.swarm.service.name"]; service != "" && c.IsRunning {
-			p.Remark(c, "deploy.labels", "the labels of the Swarm service %s are not read; move them from deploy.labels to labels", service)
+			p.Remark(
+				c,
+				"deploy.labels",
+				"the labels of the Swarm service %s are not read; move them from deploy.labels to labels",
+				service,
+			)
 		}
 	}
 }

@@ -44,17 +44,67 @@ func (s *settings) addFlags(root *cobra.Command) {
 	root.Flags().DurationVar(&s.lifetime, "lifetime", 10*time.Second, usage)
 
 	flags := root.PersistentFlags()
-	flags.StringSliceVar(&s.plan.Hosts, "hosts", nil, "host `NAMES` or wildcards that labels may claim, separated by commas (default: any)")
-	flags.StringSliceVar(&s.plan.Networks, "network", nil, "`NAMES` of the Docker networks that the node is on, separated by commas (default: the networks that this program is on)")
-	flags.StringVar(&s.hostAddress, "host-address", "", "`IP` address at which the node reaches containers that use the host's network")
+	flags.StringSliceVar(
+		&s.plan.Hosts,
+		"hosts",
+		nil,
+		"host `NAMES` or wildcards that labels may claim, separated by commas (default: any)",
+	)
+	flags.StringSliceVar(
+		&s.plan.Networks,
+		"network",
+		nil,
+		"`NAMES` of the Docker networks that the node is on, separated by commas (default: the networks that this program is on)",
+	)
+	flags.StringVar(
+		&s.hostAddress,
+		"host-address",
+		"",
+		"`IP` address at which the node reaches containers that use the host's network",
+	)
 	flags.BoolVar(&s.readsTraefik, "traefik", false, "also read Traefik's labels")
-	flags.BoolVar(&s.traefik.ExposedByDefault, "traefik-exposed-by-default", false, "serve containers that have Traefik's labels, even without traefik.enable=true")
-	flags.StringSliceVar(&s.traefik.DefaultEntryPoints, "traefik-default-entrypoints", nil, "`NAMES` of the entry points for routers that name none (default: https for routers with tls, and otherwise http)")
-	flags.StringToStringVar(&s.traefik.EntryPoints, "traefik-entrypoints", nil, "the listener for each of Traefik's entry points, as `NAME=LISTENER,...`; web and http mean http, and websecure, web-secure and https mean https")
-	flags.StringVar(&s.traefikFile, "traefik-file", "", "`PATH` of Traefik's dynamic configuration file or directory, which defines the middlewares that end in @file")
-	flags.StringVar(&s.traefik.TLS.CA, "traefik-root-ca", "", "`FILE` on the nodes, or secret:NAME, with the CAs that verify containers with server.scheme=https")
-	flags.StringVar(&s.traefik.TLS.ServerName, "traefik-server-name", "", "`NAME` for which the certificates of these containers are valid (default: the container's address)")
-	flags.BoolVar(&s.traefik.TLS.InsecureSkipVerify, "traefik-insecure-skip-verify", false, "accept any certificate from containers with server.scheme=https")
+	flags.BoolVar(
+		&s.traefik.ExposedByDefault,
+		"traefik-exposed-by-default",
+		false,
+		"serve containers that have Traefik's labels, even without traefik.enable=true",
+	)
+	flags.StringSliceVar(
+		&s.traefik.DefaultEntryPoints,
+		"traefik-default-entrypoints",
+		nil,
+		"`NAMES` of the entry points for routers that name none (default: https for routers with tls, and otherwise http)",
+	)
+	flags.StringToStringVar(
+		&s.traefik.EntryPoints,
+		"traefik-entrypoints",
+		nil,
+		"the listener for each of Traefik's entry points, as `NAME=LISTENER,...`; web and http mean http, and websecure, web-secure and https mean https",
+	)
+	flags.StringVar(
+		&s.traefikFile,
+		"traefik-file",
+		"",
+		"`PATH` of Traefik's dynamic configuration file or directory, which defines the middlewares that end in @file",
+	)
+	flags.StringVar(
+		&s.traefik.TLS.CA,
+		"traefik-root-ca",
+		"",
+		"`FILE` on the nodes, or secret:NAME, with the CAs that verify containers with server.scheme=https",
+	)
+	flags.StringVar(
+		&s.traefik.TLS.ServerName,
+		"traefik-server-name",
+		"",
+		"`NAME` for which the certificates of these containers are valid (default: the container's address)",
+	)
+	flags.BoolVar(
+		&s.traefik.TLS.InsecureSkipVerify,
+		"traefik-insecure-skip-verify",
+		false,
+		"accept any certificate from containers with server.scheme=https",
+	)
 }
 
 // complete checks the flags and the environment, and derives the other fields from them.

@@ -109,7 +109,11 @@ func (i *inspection) agreesWith(s *summary) bool {
 //
 // If only inspections fail, List returns both an error and the containers, so that one stuck container does not hide
 // the others. Such a container is not ready, and is left out if it has never been inspected.
-func (c *Client) List(ctx context.Context, wanted func(labels map[string]string) bool, again ...string) ([]Listed, error) {
+func (c *Client) List(
+	ctx context.Context,
+	wanted func(labels map[string]string) bool,
+	again ...string,
+) ([]Listed, error) {
 	var summaries []summary
 	if err := c.get(ctx, "/containers/json?all=1", &summaries); err != nil {
 		return nil, err
@@ -171,7 +175,13 @@ func (c *Client) inspect(ctx context.Context, id string, into **inspection) (tim
 
 func combine(s *summary, details *inspection) Listed {
 	l := Listed{
-		Container:  Container{ID: s.ID, Name: s.ID, Labels: s.Labels, Created: time.Unix(s.Created, 0), Addresses: map[string]netip.Addr{}},
+		Container: Container{
+			ID:        s.ID,
+			Name:      s.ID,
+			Labels:    s.Labels,
+			Created:   time.Unix(s.Created, 0),
+			Addresses: map[string]netip.Addr{},
+		},
 		StopSignal: signalNumber(details.Config.StopSignal),
 		Started:    details.State.StartedAt,
 	}
@@ -288,5 +298,11 @@ func (c *Client) send(ctx context.Context, method, path string) (*http.Response,
 	if response.StatusCode == http.StatusNotFound {
 		return nil, fmt.Errorf("ask Docker at %s for %s: %w", c.host, request.URL.Path, errNotFound)
 	}
-	return nil, fmt.Errorf("ask Docker at %s for %s: %s: %s", c.host, request.URL.Path, response.Status, strings.TrimSpace(string(text)))
+	return nil, fmt.Errorf(
+		"ask Docker at %s for %s: %s: %s",
+		c.host,
+		request.URL.Path,
+		response.Status,
+		strings.TrimSpace(string(text)),
+	)
 }

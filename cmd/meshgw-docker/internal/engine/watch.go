@@ -45,7 +45,13 @@ type Watcher struct {
 
 // NewWatcher returns a Watcher. wanted is passed to Client.List.
 func NewWatcher(client *Client, wanted func(labels map[string]string) bool, log zerolog.Logger) *Watcher {
-	return &Watcher{Changed: make(chan struct{}, 1), client: client, wanted: wanted, log: log, needsList: make(chan struct{}, 1)}
+	return &Watcher{
+		Changed:   make(chan struct{}, 1),
+		client:    client,
+		wanted:    wanted,
+		log:       log,
+		needsList: make(chan struct{}, 1),
+	}
 }
 
 // Containers returns the current containers.
@@ -70,7 +76,10 @@ func (w *Watcher) Run(ctx context.Context) error {
 func (w *Watcher) watchSocket(ctx context.Context) error {
 	for loop.Pause(ctx, time.Second) {
 		if isDeleted(w.client.socket) && loop.Pause(ctx, restartTime) {
-			return fmt.Errorf("the mounted socket %s has been deleted, as happens when Docker restarts: restart this container to mount the new socket", w.client.socket)
+			return fmt.Errorf(
+				"the mounted socket %s has been deleted, as happens when Docker restarts: restart this container to mount the new socket",
+				w.client.socket,
+			)
 		}
 	}
 	return nil

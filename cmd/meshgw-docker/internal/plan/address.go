@@ -26,7 +26,9 @@ func ParsePort(text string) (uint16, error) {
 func (s *Settings) address(c *engine.Container, network string) (netip.Addr, error) {
 	if c.IsOnHost {
 		if !s.HostAddress.IsValid() {
-			return netip.Addr{}, errors.New("the container uses the host's network, which needs the flag --host-address")
+			return netip.Addr{}, errors.New(
+				"the container uses the host's network, which needs the flag --host-address",
+			)
 		}
 		return s.HostAddress, nil
 	}
@@ -44,9 +46,15 @@ func (s *Settings) address(c *engine.Container, network string) (netip.Addr, err
 		}
 	}
 	if len(s.Networks) > 0 {
-		return netip.Addr{}, fmt.Errorf("--network names none of the container's networks (%s)", strings.Join(names, ", "))
+		return netip.Addr{}, fmt.Errorf(
+			"--network names none of the container's networks (%s)",
+			strings.Join(names, ", "),
+		)
 	}
-	return netip.Addr{}, fmt.Errorf("meshgw-docker is on none of the container's networks (%s): connect both it and the node, or set --network", strings.Join(names, ", "))
+	return netip.Addr{}, fmt.Errorf(
+		"meshgw-docker is on none of the container's networks (%s): connect both it and the node, or set --network",
+		strings.Join(names, ", "),
+	)
 }
 
 func (s *Settings) reaches(c *engine.Container, network string) bool {

@@ -106,7 +106,12 @@ func (p *Plan) checkLabelNames(c *engine.Container) (isValid bool) {
 	isValid = true
 	for _, label := range slices.Sorted(maps.Keys(c.Labels)) {
 		if isUnknown(label) {
-			p.Fault(c, label, "the service is not served, because this label is unknown%s", textfile.DidYouMean(label, knownLabels))
+			p.Fault(
+				c,
+				label,
+				"the service is not served, because this label is unknown%s",
+				textfile.DidYouMean(label, knownLabels),
+			)
 			isValid = false
 		}
 	}
@@ -132,7 +137,12 @@ func (p *Plan) hosts(c *engine.Container) (hosts []string) {
 	}
 	for _, name := range names {
 		if name != "*" && !routetable.IsHostPattern(name) {
-			p.Fault(c, LabelHosts, "%q is not a host name such as shop.example.com or *.example.com, so it is not served", name)
+			p.Fault(
+				c,
+				LabelHosts,
+				"%q is not a host name such as shop.example.com or *.example.com, so it is not served",
+				name,
+			)
 		} else if !slices.Contains(hosts, name) {
 			hosts = append(hosts, name)
 		}
@@ -189,7 +199,9 @@ func decodeUpstream(label, name string) (routetable.Upstream, error) {
 	}
 	u := spec.Upstreams[0]
 	if u.Failover != nil && u.Failover.Via == "direct" {
-		return u, errors.New("failover.via: direct is not allowed, because on another host a container's address belongs to another container")
+		return u, errors.New(
+			"failover.via: direct is not allowed, because on another host a container's address belongs to another container",
+		)
 	}
 	u.Endpoints = []routetable.Endpoint{{URL: "set+" + scheme(&u) + "://docker"}} // the caller knows the set's name
 	return u, Explain(routetable.ValidateObject(&u))

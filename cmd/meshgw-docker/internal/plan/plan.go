@@ -56,7 +56,12 @@ type Note struct {
 
 // New translates the containers that have the label meshgw.hosts. The caller can add objects for other labels, and
 // then calls PreferReady.
-func New(containers []engine.Container, wanted func(labels map[string]string) bool, settings Settings, cache *Cache) *Plan {
+func New(
+	containers []engine.Container,
+	wanted func(labels map[string]string) bool,
+	settings Settings,
+	cache *Cache,
+) *Plan {
 	p := &Plan{
 		Sets:     map[string]string{},
 		Secrets:  map[string]string{},
@@ -122,7 +127,12 @@ func (p *Plan) AddRoute(s *Service, label string, r routetable.Route) {
 	other := p.claims[claim]
 	isClaimed := other != nil && other != s
 	if isClaimed && other.Newest.IsRunning && s.Newest.IsRunning {
-		p.Remark(s.Newest, label, "the container %s has a route for the same requests, and the route of the newer container wins", other.Newest.Name)
+		p.Remark(
+			s.Newest,
+			label,
+			"the container %s has a route for the same requests, and the route of the newer container wins",
+			other.Newest.Name,
+		)
 	}
 	p.claims[claim] = s
 	p.owners[r.Name] = s

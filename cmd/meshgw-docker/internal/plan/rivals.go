@@ -224,8 +224,12 @@ func (p *Peers) abandoned(own *Plan) map[string][]string {
 				p.serves(o) {
 				continue
 			}
-			text := fmt.Sprintf("the host %s is down, and no container has the labels of its routes for the service %s; "+
-				"the requests that these routes win get 503 until that host returns or you remove its routes", host, service)
+			text := fmt.Sprintf(
+				"the host %s is down, and no container has the labels of its routes for the service %s; "+
+					"the requests that these routes win get 503 until that host returns or you remove its routes",
+				host,
+				service,
+			)
 			for _, name := range o.hosts {
 				texts[name] = append(texts[name], text)
 			}

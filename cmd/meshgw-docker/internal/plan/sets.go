@@ -47,5 +47,10 @@ func (p *Plan) Join(set string, c *engine.Container, port uint16, networkLabel s
 
 // NoteOutdated records that the labels of c produce other routes than the labels that apply to its service.
 func (p *Plan) NoteOutdated(s *Service, c *engine.Container, label string) {
-	p.Remark(c, label, "the newer container %s has other labels, so this host's routes no longer lead to this container", s.Newest.Name)
+	p.Remark(
+		c,
+		label,
+		"the newer container %s has other labels, so this host's routes no longer lead to this container",
+		s.Newest.Name,
+	)
 }

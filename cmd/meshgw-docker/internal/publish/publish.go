@@ -43,7 +43,14 @@ func (i *inbox) put(next *plan.Plan) {
 
 // New returns a Publisher whose endpoint sets have the given lifetime. source is the name of the client's token.
 func New(client *api.Client, source string, lifetime time.Duration, log zerolog.Logger) *Publisher {
-	return &Publisher{client: client, source: source, lifetime: lifetime, log: log, sets: inbox{wake: make(chan struct{}, 1)}, routes: inbox{wake: make(chan struct{}, 1)}}
+	return &Publisher{
+		client:   client,
+		source:   source,
+		lifetime: lifetime,
+		log:      log,
+		sets:     inbox{wake: make(chan struct{}, 1)},
+		routes:   inbox{wake: make(chan struct{}, 1)},
+	}
 }
 
 // Set replaces the plan, which must not be modified afterwards. It does not block.
@@ -60,7 +67,13 @@ func (p *Publisher) Run(ctx context.Context) {
 }
 
 // repeat calls write for each new plan, and at least once in each interval. It logs each error and note when it appears.
-func (p *Publisher) repeat(ctx context.Context, what string, in *inbox, interval time.Duration, write func(context.Context, *plan.Plan) ([]plan.Note, error)) {
+func (p *Publisher) repeat(
+	ctx context.Context,
+	what string,
+	in *inbox,
+	interval time.Duration,
+	write func(context.Context, *plan.Plan) ([]plan.Note, error),
+) {
 	// The timeout ends the wait for a node that accepts connections but does not respond.
 	const timeout = 30 * time.Second
 	var logged map[plan.Note]bool

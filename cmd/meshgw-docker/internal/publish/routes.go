@@ -144,7 +144,11 @@ func (w *routeWriter) readPeers(mesh *api.Mesh, sets []api.EndpointSet) {
 func (w *routeWriter) checkToken(mesh *api.Mesh, sets []api.EndpointSet) error {
 	for _, set := range sets {
 		if set.Source == w.source && set.Node != mesh.Node && hasLiveNode(mesh, &set) {
-			return fmt.Errorf("the host of node %s also uses a token named %s: give each host's token its own name", set.Node, w.source)
+			return fmt.Errorf(
+				"the host of node %s also uses a token named %s: give each host's token its own name",
+				set.Node,
+				w.source,
+			)
 		}
 	}
 	return nil

@@ -94,7 +94,11 @@ func (w *setWriter) read(ctx context.Context) error {
 // name would be unavailable to the host that remains in the region.
 func (w *setWriter) removeLeftover(ctx context.Context, set *api.EndpointSet) {
 	if _, err := w.client.RemoveEndpointSetIn(ctx, set.Name, set.Region); err != nil {
-		w.log.Warn().Err(err).Str("set", set.Name).Str("region", set.Region).Msg("could not remove an endpoint set from the node's previous region")
+		w.log.Warn().
+			Err(err).
+			Str("set", set.Name).
+			Str("region", set.Region).
+			Msg("could not remove an endpoint set from the node's previous region")
 	}
 }
 

@@ -11,7 +11,9 @@ import (
 )
 
 // errLimitFirst closes a router whose limit is meant to slow down guessing. The gateway counts only accepted requests.
-var errLimitFirst = errors.New("an earlier ratelimit would not count the requests that this middleware rejects: put ratelimit after it")
+var errLimitFirst = errors.New(
+	"an earlier ratelimit would not count the requests that this middleware rejects: put ratelimit after it",
+)
 
 func (c *chain) basicAuth(d definition, o options) error {
 	users := o.takeList("users")
@@ -26,7 +28,9 @@ func (c *chain) basicAuth(d definition, o options) error {
 	case len(c.route.Limits) > 0:
 		return errLimitFirst
 	case isReplaced:
-		return errors.New("it would check the client's Authorization header, although an earlier middleware changes that header")
+		return errors.New(
+			"it would check the client's Authorization header, although an earlier middleware changes that header",
+		)
 	}
 	for _, user := range users {
 		_, hash, _ := strings.Cut(user, ":")
@@ -64,7 +68,11 @@ func (c *chain) forwardAuth(d definition, o options) error {
 	if host := seen.take("host"); host != "" {
 		seen["x-forwarded-host"] = cmp.Or(seen["x-forwarded-host"], host)
 	}
-	forward := &routetable.ForwardAuth{URL: o.take("address"), CopyHeaders: o.takeList("authresponseheaders"), RequestHeaders: headerOps(seen)}
+	forward := &routetable.ForwardAuth{
+		URL:            o.take("address"),
+		CopyHeaders:    o.takeList("authresponseheaders"),
+		RequestHeaders: headerOps(seen),
+	}
 	c.route.Auth = append(c.route.Auth, routetable.Auth{Forward: forward})
 	for _, name := range forward.CopyHeaders { // these headers replace what earlier middlewares have set or removed
 		delete(c.request, strings.ToLower(name))

@@ -20,7 +20,10 @@ func localName(reference string) string {
 func (t *translator) resolve(c *container, references []string) (all []definition, err error) {
 	for count := 0; len(references) > 0; count++ {
 		if count == maxMiddlewares {
-			return all, fmt.Errorf("the router has more than %d middlewares, or a chain contains itself", maxMiddlewares)
+			return all, fmt.Errorf(
+				"the router has more than %d middlewares, or a chain contains itself",
+				maxMiddlewares,
+			)
 		}
 		d, err := t.findMiddleware(c, localName(references[0]))
 		if err != nil {
@@ -59,11 +62,20 @@ func (t *translator) findMiddleware(c *container, name string) (definition, erro
 		return definition{}, fmt.Errorf("the middleware %s is not defined by a container's labels", name)
 	}
 	if all[0].owner.isMisspelt {
-		return definition{}, fmt.Errorf("the middleware %s belongs to the container %s, which has a wrong label", name, all[0].owner.Name)
+		return definition{}, fmt.Errorf(
+			"the middleware %s belongs to the container %s, which has a wrong label",
+			name,
+			all[0].owner.Name,
+		)
 	}
 	for _, other := range all[1:] {
 		if !other.owner.isMisspelt && !maps.Equal(other.options, all[0].options) {
-			return definition{}, fmt.Errorf("the containers %s and %s define the middleware %s differently", all[0].owner.Name, other.owner.Name, name)
+			return definition{}, fmt.Errorf(
+				"the containers %s and %s define the middleware %s differently",
+				all[0].owner.Name,
+				other.owner.Name,
+				name,
+			)
 		}
 	}
 	return all[0], nil

@@ -67,7 +67,11 @@ func (t *translator) read(s *plan.Service, from *engine.Container) *container {
 	labels := labelsOf(from)
 	value, hasEnable := labels["enable"]
 	if !hasEnable && len(labels) > 0 && !t.settings.ExposedByDefault {
-		t.plan.Remark(from, Prefix+"enable", "the container is not served without this label, unless you set --traefik-exposed-by-default")
+		t.plan.Remark(
+			from,
+			Prefix+"enable",
+			"the container is not served without this label, unless you set --traefik-exposed-by-default",
+		)
 		return nil
 	}
 	if len(labels) == 0 || (hasEnable && !isTrue(value)) {
@@ -89,7 +93,11 @@ func (t *translator) read(s *plan.Service, from *engine.Container) *container {
 	c.hasTCPRouters = len(maps.Clone(labels).takeBelow("tcp.routers")) > 0
 	labels.take("enable")
 	if labels.take("docker.network") == "" && len(from.Addresses) > 1 {
-		t.plan.Remark(from, Prefix+"docker.network", "the container has several networks; if Traefik's provider names a network, name it in --network")
+		t.plan.Remark(
+			from,
+			Prefix+"docker.network",
+			"the container has several networks; if Traefik's provider names a network, name it in --network",
+		)
 	}
 	for _, key := range labels.keys() {
 		t.plan.Fault(from, Prefix+key, "the label is not supported")
@@ -116,7 +124,11 @@ func (t *translator) checkSpelling(c *container, labels options) {
 func (t *translator) checkOtherGuards(c *container) {
 	for _, label := range slices.Sorted(maps.Keys(c.Labels)) {
 		if plan.MayGuard(label) {
-			t.plan.Fault(c.Container, label, "the label does not apply to Traefik's routers; all routers of the container respond with 503, because the label may guard them")
+			t.plan.Fault(
+				c.Container,
+				label,
+				"the label does not apply to Traefik's routers; all routers of the container respond with 503, because the label may guard them",
+			)
 			c.isClosed = true
 		}
 	}
@@ -173,7 +185,15 @@ func (t *translator) digest(c *container) string {
 				parts = append(parts, rest)
 			}
 		}
-		parts = append(parts, name, c.ruleOf(name), o, listeners, err == nil, t.checkTLSOptions(o["tls.options"]) == nil)
+		parts = append(
+			parts,
+			name,
+			c.ruleOf(name),
+			o,
+			listeners,
+			err == nil,
+			t.checkTLSOptions(o["tls.options"]) == nil,
+		)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.services)) {
 		parts = append(parts, c.services[name]["loadbalancer.server.scheme"])

@@ -158,7 +158,10 @@ func (d *document) checkOutline() error {
 	}
 	for _, key := range keys {
 		if !isDynamic && !strings.HasPrefix(key, "x-") { // Traefik lets one file have both kinds of configuration
-			return fmt.Errorf("the key %q is not part of Traefik's dynamic configuration, which has http, tcp, udp and tls", key)
+			return fmt.Errorf(
+				"the key %q is not part of Traefik's dynamic configuration, which has http, tcp, udp and tls",
+				key,
+			)
 		}
 	}
 	return nil

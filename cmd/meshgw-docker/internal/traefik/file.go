@@ -199,7 +199,10 @@ func (o options) addTree(key string, value any) {
 // find returns the options of an object, which must not be modified. f may be nil.
 func (f *File) find(s section, reference string) (options, error) {
 	if f == nil {
-		return nil, fmt.Errorf("%s is defined in a file: name Traefik's dynamic configuration with --traefik-file", reference)
+		return nil, fmt.Errorf(
+			"%s is defined in a file: name Traefik's dynamic configuration with --traefik-file",
+			reference,
+		)
 	}
 	o, ok := f.objects[objectID{s, strings.ToLower(reference)}]
 	switch {

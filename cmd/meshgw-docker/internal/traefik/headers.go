@@ -24,7 +24,10 @@ func (c *chain) headers(d definition, o options) error {
 		}
 	}
 	if request.take("connection")+request.take("upgrade") != "" {
-		c.remark(d, "the headers Connection and Upgrade are not set, because the gateway passes WebSockets on by itself")
+		c.remark(
+			d,
+			"the headers Connection and Upgrade are not set, because the gateway passes WebSockets on by itself",
+		)
 	}
 	if len(o.takeBelow("sslproxyheaders"))+len(o.takeList("hostsproxyheaders")) > 0 {
 		c.remark(d, trustedProxiesOnly)
@@ -94,7 +97,10 @@ func (c *chain) cors(d definition, o options) {
 	origins := o.takeList("accesscontrolalloworiginlist")
 	if len(origins) == 0 {
 		if o.take("accesscontrolallowmethods")+o.take("accesscontrolallowheaders")+o.take("accesscontrolmaxage") != "" {
-			c.remark(d, "the CORS options are ignored because they allow no origin, so the container responds to preflight requests")
+			c.remark(
+				d,
+				"the CORS options are ignored because they allow no origin, so the container responds to preflight requests",
+			)
 		}
 		return
 	}

@@ -35,7 +35,14 @@ func newChain(t *translator, r *router, alternative *term, route routetable.Rout
 	route.MaxBody = new(routetable.Bytes(0))
 	route.EncodedSlashes = "same_route"
 	route.LeadingSlashes = "merge"
-	return &chain{translator: t, router: r, alternative: alternative, route: route, request: map[string]string{"x-real-ip": "${client.ip}"}, response: map[string]string{}}
+	return &chain{
+		translator:  t,
+		router:      r,
+		alternative: alternative,
+		route:       route,
+		request:     map[string]string{"x-real-ip": "${client.ip}"},
+		response:    map[string]string{},
+	}
 }
 
 // finish returns the route for a branch of the paths.
@@ -187,7 +194,10 @@ func (c *chain) retry(d definition, o options) error {
 	if err != nil || attempts < 1 {
 		return errors.New("attempts must be a positive number")
 	}
-	c.route.Retries = &routetable.Retries{Attempts: min(attempts, maxAttempts), On: []string{"connect_failure", "reset"}}
+	c.route.Retries = &routetable.Retries{
+		Attempts: min(attempts, maxAttempts),
+		On:       []string{"connect_failure", "reset"},
+	}
 	return nil
 }
 

@@ -95,11 +95,18 @@ func (t *translator) spread(r *router, all []*router) {
 		outranksSibling := other.owner == r.owner && other.precedence < r.precedence
 		outranksTLS := !r.usesTLS && other.usesTLS && outranksSibling
 		if outranksTLS && lacksAny(r.guards, other.guards) {
-			r.closedOn["https"] = fmt.Errorf("whether this router or the router %s guards HTTPS requests depends on Traefik's entry points: name the router's entrypoints", other.name)
+			r.closedOn["https"] = fmt.Errorf(
+				"whether this router or the router %s guards HTTPS requests depends on Traefik's entry points: name the router's entrypoints",
+				other.name,
+			)
 		}
 	}
-	t.plan.Remark(r.owner.Container, r.label, "the router has no entrypoints, and Traefik's entry points are not read, so it is served on %s, unless you set --traefik-default-entrypoints",
-		strings.Join(r.listeners, " and "))
+	t.plan.Remark(
+		r.owner.Container,
+		r.label,
+		"the router has no entrypoints, and Traefik's entry points are not read, so it is served on %s, unless you set --traefik-default-entrypoints",
+		strings.Join(r.listeners, " and "),
+	)
 }
 
 // competesWith reports whether a request may match the rules of both routers.

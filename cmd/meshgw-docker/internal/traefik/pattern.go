@@ -11,7 +11,9 @@ import (
 )
 
 // patternPart finds the quoted texts, escapes, character classes and dots of an expression, with a following * or +.
-var patternPart = regexp.MustCompile(`(\\Q.*?(?:\\E|$)|\\[xpP]\{.*?\}|\\[pP].|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|\.)([*+]?)`)
+var patternPart = regexp.MustCompile(
+	`(\\Q.*?(?:\\E|$)|\\[xpP]\{.*?\}|\\[pP].|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|\.)([*+]?)`,
+)
 
 // escapedASCII has the ASCII characters that Traefik decodes in a path, and that a route sees as escapes.
 const escapedASCII = "\t\n \"<>\\^`{|}"
@@ -66,7 +68,9 @@ type substitution struct {
 	result string // $1 to $9 insert the groups of regex
 }
 
-var errSubstitution = errors.New("the expression must begin with ^ or end with $ or (.*), and can have at most 7 groups and no | outside them")
+var errSubstitution = errors.New(
+	"the expression must begin with ^ or end with $ or (.*), and can have at most 7 groups and no | outside them",
+)
 
 // parseSubstitution converts the expression and the replacement of replacepathregex. A route substitutes only once, so
 // the expression must be unable to match twice.

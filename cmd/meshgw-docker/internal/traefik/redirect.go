@@ -48,7 +48,9 @@ func (c *chain) redirectScheme(o options) error {
 	return nil
 }
 
-var errRedirect = errors.New("the rule needs a host, and the expression needs a slash where the path begins, outside the groups that match the host")
+var errRedirect = errors.New(
+	"the rule needs a host, and the expression needs a slash where the path begins, outside the groups that match the host",
+)
 
 // ignoresPath matches the expressions that look only at the scheme and the host.
 var ignoresPath = regexp.MustCompile(`^[^/]*:\\?/\\?/[^/]*/?\(\.[*+]\)\$?$`)
@@ -104,7 +106,10 @@ func (c *chain) closePathMatches(d definition, pattern, origin string) error {
 	if err != nil {
 		return err
 	}
-	c.remark(d, "if the text after the expression's wildcard is in the path instead of the host, the request gets 503 instead of the redirect")
+	c.remark(
+		d,
+		"if the text after the expression's wildcard is in the path instead of the host, the request gets 503 instead of the redirect",
+	)
 	closed := c.finish(branch{match: match})
 	c.detours = append(c.detours, plan.StandIn(&closed))
 	c.redirected = append(c.redirected, routetable.Paths{PathRegex: regex})
@@ -160,7 +165,9 @@ func (c *chain) addDetour(s *substitution, status int) error {
 	}
 	to, err := url.Parse(s.result)
 	if err != nil || !isDetourTarget(to) {
-		return errors.New("the replacement must be a URL or a path, with a slash between the host and a group of the path")
+		return errors.New(
+			"the replacement must be a URL or a path, with a slash between the host and a group of the path",
+		)
 	}
 	match, err := c.alternative.path.within(s.regex)
 	if err != nil {

@@ -69,11 +69,21 @@ func (t *translator) reportClosed(r *router, err error, others []string) {
 		if errors.Is(err, errClosed) {
 			err = errors.New("the rule is not supported")
 		}
-		t.plan.Fault(r.owner.Container, r.label, "%v; the router responds with 503, also to requests for these containers: %s",
-			err, strings.Join(others, ", "))
+		t.plan.Fault(
+			r.owner.Container,
+			r.label,
+			"%v; the router responds with 503, also to requests for these containers: %s",
+			err,
+			strings.Join(others, ", "),
+		)
 	case errors.Is(err, errClosed):
 	case r.isProxied:
-		t.plan.Remark(r.owner.Container, r.label, "%v; behind a load balancer that ends TLS, the router responds with 503", err)
+		t.plan.Remark(
+			r.owner.Container,
+			r.label,
+			"%v; behind a load balancer that ends TLS, the router responds with 503",
+			err,
+		)
 	default:
 		t.plan.Fault(r.owner.Container, r.label, "%v; the router responds with 503", err)
 	}

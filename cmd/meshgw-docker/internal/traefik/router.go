@@ -42,7 +42,12 @@ type router struct {
 func (t *translator) parseRouter(d definition) *router {
 	c := d.owner
 	o := maps.Clone(d.options)
-	r := &router{definition: d, label: Prefix + "http.routers." + d.name, service: localName(o.take("service")), closedOn: map[string]error{}}
+	r := &router{
+		definition: d,
+		label:      Prefix + "http.routers." + d.name,
+		service:    localName(o.take("service")),
+		closedOn:   map[string]error{},
+	}
 	r.middlewares, r.chainErr = t.resolve(c, o.takeList("middlewares"))
 	r.guards = guardsOf(r.middlewares, r.chainErr)
 	hidesPaths := slices.ContainsFunc(r.middlewares, func(d definition) bool {
@@ -51,7 +56,12 @@ func (t *translator) parseRouter(d definition) *router {
 	usesOtherService := r.service != "" && c.services[r.service] == nil
 	r.restricts = len(r.guards) > 0 || hidesPaths || usesOtherService
 	if o.take("rule") == "" {
-		t.plan.Remark(c.Container, r.label, "the router has no rule, so it gets %s; Traefik's defaultRule is not read", c.ruleOf(d.name))
+		t.plan.Remark(
+			c.Container,
+			r.label,
+			"the router has no rule, so it gets %s; Traefik's defaultRule is not read",
+			c.ruleOf(d.name),
+		)
 	}
 	t.parseTerms(r)
 	r.priority, _ = strconv.ParseInt(o.take("priority"), 0, 64) // checkSpelling has checked it
@@ -87,7 +97,12 @@ func (t *translator) parseTerms(r *router) {
 	switch {
 	case err == nil:
 	case r.restricts:
-		t.plan.Fault(r.owner.Container, r.label+".rule", "%v; all routers of the container respond with 503, because this router may guard them", err)
+		t.plan.Fault(
+			r.owner.Container,
+			r.label+".rule",
+			"%v; all routers of the container respond with 503, because this router may guard them",
+			err,
+		)
 		r.owner.isClosed = true
 	default:
 		t.plan.Fault(r.owner.Container, r.label+".rule", "%v; the router does not get these requests", err)
@@ -98,20 +113,32 @@ func (t *translator) parseTLS(r *router, tls options) {
 	c := r.owner.Container
 	if !r.usesTLS {
 		if slices.Contains(r.listeners, "https") {
-			t.plan.Remark(c, r.label, "the router has no tls, so it is served as if Traefik's entry point provided the TLS, without that entry point's options and resolver")
+			t.plan.Remark(
+				c,
+				r.label,
+				"the router has no tls, so it is served as if Traefik's entry point provided the TLS, without that entry point's options and resolver",
+			)
 		}
 		return
 	}
 	r.hasResolver = tls.take("certresolver") != ""
 	if !r.hasResolver {
-		t.plan.Remark(c, r.label+".tls", "the router has no certresolver, and Traefik's certificates are not read: give the node a certificate for its hosts")
+		t.plan.Remark(
+			c,
+			r.label+".tls",
+			"the router has no certresolver, and Traefik's certificates are not read: give the node a certificate for its hosts",
+		)
 	}
 	name := tls.take("options")
 	if r.err = t.checkTLSOptions(name); r.err == nil && name != "" {
 		t.plan.Remark(c, r.label+".tls.options", "the node's TLS versions and ciphers apply instead of these options")
 	}
 	if len(tls) > 0 {
-		t.plan.Remark(c, r.label+".tls", "certificates are requested for the hosts of the rule, and not for tls.domains")
+		t.plan.Remark(
+			c,
+			r.label+".tls",
+			"certificates are requested for the hosts of the rule, and not for tls.domains",
+		)
 	}
 }
 
@@ -141,7 +168,13 @@ func (t *translator) entryPoints(named []string) []string {
 
 // listener returns the listener for an entry point, or "" if it is unknown.
 func (t *translator) listener(entryPoint string) string {
-	usual := map[string]string{"web": "http", "http": "http", "websecure": "https", "web-secure": "https", "https": "https"}
+	usual := map[string]string{
+		"web":        "http",
+		"http":       "http",
+		"websecure":  "https",
+		"web-secure": "https",
+		"https":      "https",
+	}
 	return cmp.Or(t.settings.EntryPoints[entryPoint], usual[entryPoint])
 }
 
@@ -158,9 +191,19 @@ func (t *translator) setListeners(r *router, entryPoints []string) {
 	for _, name := range entryPoints {
 		switch listener := t.listener(name); {
 		case listener == "":
-			t.plan.Fault(c, r.label+".entrypoints", "the router is not served on the entry point %s: name its listener with --traefik-entrypoints", name)
+			t.plan.Fault(
+				c,
+				r.label+".entrypoints",
+				"the router is not served on the entry point %s: name its listener with --traefik-entrypoints",
+				name,
+			)
 		case listener == "http" && r.usesTLS:
-			t.plan.Remark(c, r.label+".entrypoints", "the router has tls, so it is not served on the entry point %s", name)
+			t.plan.Remark(
+				c,
+				r.label+".entrypoints",
+				"the router has tls, so it is not served on the entry point %s",
+				name,
+			)
 		case !slices.Contains(r.listeners, listener):
 			r.listeners = append(r.listeners, listener)
 		}

@@ -19,7 +19,9 @@ import (
 const maxTerms = 256
 
 // proxyHeader matches the headers that Traefik replaces or removes before it evaluates a rule.
-var proxyHeader = regexp.MustCompile(`(?i)^(?:host|x-real-ip|x-forwarded-(?:for|host|method|port|prefix|proto|server|uri|tls-client-cert.*))$`)
+var proxyHeader = regexp.MustCompile(
+	`(?i)^(?:host|x-real-ip|x-forwarded-(?:for|host|method|port|prefix|proto|server|uri|tls-client-cert.*))$`,
+)
 
 // term is one alternative of a rule. A request must meet all of its conditions.
 type term struct {

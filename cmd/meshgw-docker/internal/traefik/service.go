@@ -155,7 +155,12 @@ func (t *translator) borrow(name string, r *router) ([]definition, error) {
 			}
 			guards := guardsOf(t.resolve(d.owner, o.takeList("middlewares")))
 			if lacksAny(r.guards, guards) || t.checkTLSOptions(o["tls.options"]) != nil {
-				return nil, fmt.Errorf("the service %s belongs to the container %s, whose router %s has a guard that this router lacks", name, d.owner.Name, router)
+				return nil, fmt.Errorf(
+					"the service %s belongs to the container %s, whose router %s has a guard that this router lacks",
+					name,
+					d.owner.Name,
+					router,
+				)
 			}
 		}
 	}
@@ -170,7 +175,11 @@ func (t *translator) parseService(d definition) (u routetable.Upstream, scheme s
 	o := maps.Clone(d.options).takeBelow("loadbalancer")
 	none := new(routetable.Duration(0))
 	u.Balance = &routetable.Balance{Policy: "round_robin"}
-	u.Timeouts = &routetable.Timeouts{Connect: new(routetable.Duration(30 * time.Second)), Response: none, Request: none}
+	u.Timeouts = &routetable.Timeouts{
+		Connect:  new(routetable.Duration(30 * time.Second)),
+		Response: none,
+		Request:  none,
+	}
 	o.take("server.port")
 	scheme = cmp.Or(strings.ToLower(o.take("server.scheme")), "http")
 	if scheme == "h2c" {
@@ -225,12 +234,22 @@ func (t *translator) upstreamTLS(d definition, transportName string) *routetable
 			t.plan.Remark(d.owner.Container, label+"serverstransport", "the label is ignored, because %v", err)
 		}
 		for _, key := range transport.keys() {
-			t.plan.Remark(d.owner.Container, label+"serverstransport", "the option %s of %s is ignored", key, transportName)
+			t.plan.Remark(
+				d.owner.Container,
+				label+"serverstransport",
+				"the option %s of %s is ignored",
+				key,
+				transportName,
+			)
 		}
 	}
 	if tls == (routetable.UpstreamTLS{}) {
-		t.plan.Fault(d.owner.Container, label+"server.scheme", "requests get 502 unless a public CA has issued the container's certificate for its IP address: "+
-			"set --traefik-root-ca and --traefik-server-name, or --traefik-insecure-skip-verify")
+		t.plan.Fault(
+			d.owner.Container,
+			label+"server.scheme",
+			"requests get 502 unless a public CA has issued the container's certificate for its IP address: "+
+				"set --traefik-root-ca and --traefik-server-name, or --traefik-insecure-skip-verify",
+		)
 		return nil
 	}
 	return &tls

@@ -59,7 +59,13 @@ type translator struct {
 
 // Add adds the routers of the plan's services. A service with the label meshgw.hosts keeps only its middlewares.
 func Add(p *plan.Plan, settings Settings) {
-	t := &translator{plan: p, settings: settings, services: map[string][]definition{}, middlewares: map[string][]definition{}, upstreams: map[string]bool{}}
+	t := &translator{
+		plan:        p,
+		settings:    settings,
+		services:    map[string][]definition{},
+		middlewares: map[string][]definition{},
+		upstreams:   map[string]bool{},
+	}
 	t.ownRoutes = slices.Clone(p.Table.Routes)
 	newest := map[*plan.Service]*container{}
 	for _, s := range p.Services {
