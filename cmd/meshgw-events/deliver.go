@@ -38,7 +38,9 @@ func (t *targets) Set(value string) error {
 	if strings.HasSuffix(topic, broker.DeadSuffix) {
 		return fmt.Errorf("topic %s is for dead letters; meshgw-events letters retry publishes them again", topic)
 	}
-	if u, err := url.Parse(to); err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
+	u, err := url.Parse(to)
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Host == "" {
 		return fmt.Errorf("%q is not of the form http://HOST:PORT/PATH", to)
 	}
 	for _, other := range *t {

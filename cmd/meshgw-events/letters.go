@@ -60,7 +60,7 @@ func lettersCommand() *cobra.Command {
 }
 
 func runLetters(ctx context.Context, b *brokerFlags, action, topic string, ids []string, out io.Writer) error {
-	topic = strings.TrimSuffix(topic, broker.DeadSuffix) // as the broker's own tools show it
+	topic = strings.TrimSuffix(topic, broker.DeadSuffix) // the broker's own tools show the topic with this suffix
 	opened, err := b.open(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})))
 	if err != nil {
 		return wrongFlag(err)

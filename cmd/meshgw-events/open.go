@@ -118,7 +118,8 @@ func isAddress(text string) bool {
 }
 
 func (f *brokerFlags) tlsConfig(wanted bool) (*tls.Config, error) {
-	if !wanted && !f.tls && f.ca == "" && f.cert == "" {
+	usesTLS := wanted || f.tls || f.ca != "" || f.cert != ""
+	if !usesTLS {
 		return nil, nil
 	}
 	config := &tls.Config{}
@@ -132,7 +133,8 @@ func (f *brokerFlags) tlsConfig(wanted bool) (*tls.Config, error) {
 		if _, err := pemfile.Pair(f.cert, f.key, os.ReadFile); err != nil {
 			return nil, fmt.Errorf("--broker-cert, --broker-key: %w", err)
 		}
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { // it may have been renewed
+		// The certificate is read for each connection, because it may have been renewed.
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			cert, err := pemfile.Pair(f.cert, f.key, os.ReadFile)
 			return &cert, err
 		}

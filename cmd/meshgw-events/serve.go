@@ -28,7 +28,8 @@ import (
 // serve runs until ctx ends. All that it has started has ended when it returns.
 func serve(ctx context.Context, s *settings, log *slog.Logger) error {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(400) // little lives longer than a request: by default a tenth of the time goes into collecting it
+		// Little memory outlives a request, and by default a tenth of the time goes into collecting garbage.
+		debug.SetGCPercent(400)
 	}
 	topics, err := s.allowed()
 	if err != nil {
@@ -62,28 +63,36 @@ func serve(ctx context.Context, s *settings, log *slog.Logger) error {
 	handler := &publish.Handler{Broker: b, Watch: watch, Timeout: publishTimeout, MaxSize: s.maxSize, MaxBytes: max(maxWaiting, int64(2*s.maxSize)), Topics: topics, PassHeaders: s.passHeaders}
 	delivered := s.subscribe(ctx, cancel, b, &running, log)
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(&metrics.Collector{Broker: b, Watch: watch, Group: s.group, Publisher: handler, Topics: delivered})
-	mux := &mux{guard: guard, watch: watch, topics: delivered, publish: handler.Serve, metrics: fasthttpadaptor.NewFastHTTPHandler(promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))}
+	registry.MustRegister(&metrics.Collector{
+		Broker:    b,
+		Watch:     watch,
+		Group:     s.group,
+		Publisher: handler,
+		Topics:    delivered,
+	})
+	exporter := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
+	mux := &mux{guard: guard, watch: watch, topics: delivered, publish: handler.Serve, metrics: fasthttpadaptor.NewFastHTTPHandler(exporter)}
 
 	server := &fasthttp.Server{
 		Handler:                      mux.serve,
-		StreamRequestBody:            true, // who may not publish needn't send the rest
+		StreamRequestBody:            true, // a client that may not publish need not send its body
 		MaxRequestBodySize:           s.maxSize,
 		DisablePreParseMultipartForm: true,
-		ReadBufferSize:               32 << 10, // for the header
+		ReadBufferSize:               32 << 10, // bounds the size of the header
 		ReadTimeout:                  30 * time.Second,
-		IdleTimeout:                  5 * time.Minute, // longer than gateways keep idle connections, so that they close them
-		NoDefaultServerHeader:        true,
-		NoDefaultContentType:         true,
-		CloseOnShutdown:              true,
-		Logger:                       silent{},
+		// Gateways keep idle connections for a shorter time, so they are the side that closes them.
+		IdleTimeout:           5 * time.Minute,
+		NoDefaultServerHeader: true,
+		NoDefaultContentType:  true,
+		CloseOnShutdown:       true,
+		Logger:                silent{},
 	}
 	running.Go(func() {
 		<-ctx.Done()
-		defer func() { _ = listener.Close() }() // in case Serve had not begun
+		defer func() { _ = listener.Close() }() // Serve may not have begun yet
 		end, cancel := context.WithTimeout(context.Background(), 2*publishTimeout)
 		defer cancel()
-		_ = server.ShutdownWithContext(end) // what still runs then gets no answer
+		_ = server.ShutdownWithContext(end) // requests that still run after the timeout get no response
 	})
 	log.Info("listening", "address", listener.Addr().String(), "version", version.Number)
 	if err := server.Serve(listener); err != nil {
@@ -108,7 +117,7 @@ type mux struct {
 
 func (m *mux) serve(c *fasthttp.RequestCtx) {
 	path := c.Path()
-	if string(path) == "/readyz" { // it tells no secret
+	if string(path) == "/readyz" { // readiness reveals no secret, so it needs no token
 		m.ready(c)
 		return
 	}

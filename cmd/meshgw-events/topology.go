@@ -47,7 +47,8 @@ func (s *settings) checkTopology() error {
 	for _, t := range s.deliver {
 		delivered[t.topic] = true
 		_, elsewhere := s.broker.publishTo[t.topic]
-		if _, read := s.broker.readFrom[t.topic]; elsewhere && !read && !strings.HasPrefix(s.broker.url, "kafka") {
+		_, read := s.broker.readFrom[t.topic]
+		if elsewhere && !read && !strings.HasPrefix(s.broker.url, "kafka") {
 			return fmt.Errorf("--deliver: topic %s has --publish-to, so it needs --read-from with the queue or stream that gets its events", t.topic)
 		}
 	}

@@ -41,7 +41,8 @@ func New(address string, s Settings, log *slog.Logger) (*Guard, error) {
 	}
 	var err error
 	if s.Tokens != "" {
-		if g.tokens, err = files.Read(log, func() (map[digest]bool, error) { return readTokens(s.Tokens) }, s.Tokens); err != nil {
+		read := func() (map[digest]bool, error) { return readTokens(s.Tokens) }
+		if g.tokens, err = files.Read(log, read, s.Tokens); err != nil {
 			return nil, fmt.Errorf("--tokens: %w", err)
 		}
 	}
@@ -63,7 +64,8 @@ func New(address string, s Settings, log *slog.Logger) (*Guard, error) {
 		if g.TLS.ClientCAs, err = pemfile.Pool(s.ClientCA, os.ReadFile); err != nil {
 			return nil, fmt.Errorf("--tls-client-ca: %w", err)
 		}
-		g.TLS.ClientAuth = tls.VerifyClientCertIfGiven // who has none may have a token, or ask for the health only
+		// A client without a certificate may have a token, or may ask only for the health.
+		g.TLS.ClientAuth = tls.VerifyClientCertIfGiven
 	}
 	return g, nil
 }
@@ -77,7 +79,10 @@ func (g *Guard) Allows(authorization []byte, state *tls.ConnectionState) bool {
 		return true
 	}
 	const scheme = "bearer "
-	if g.tokens == nil || len(authorization) <= len(scheme) || !strings.EqualFold(string(authorization[:len(scheme)]), scheme) {
+	if g.tokens == nil || len(authorization) <= len(scheme) {
+		return false
+	}
+	if !strings.EqualFold(string(authorization[:len(scheme)]), scheme) {
 		return false
 	}
 	return g.tokens.Get()[sha256.Sum256(authorization[len(scheme):])]
@@ -104,5 +109,6 @@ func readTokens(path string) (map[digest]bool, error) {
 func loopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	ip := net.ParseIP(host)
-	return err == nil && (host == "localhost" || (ip != nil && ip.IsLoopback()))
+	isLoopback := host == "localhost" || (ip != nil && ip.IsLoopback())
+	return err == nil && isLoopback
 }

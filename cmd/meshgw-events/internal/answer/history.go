@@ -44,7 +44,8 @@ func (a *Attempts) Suspect() bool { return a.unclear && !a.bad }
 // Start records that an attempt begins.
 func (h *History) Start(a *Attempts) {
 	h.clock++
-	a.started, a.overtaken = h.clock, h.Overtaken(a)
+	a.overtaken = h.Overtaken(a)
+	a.started = h.clock
 	if a.first == 0 {
 		a.first = h.clock
 	}
@@ -127,7 +128,8 @@ func (h *History) fail(a *Attempts, v Verdict) {
 // failsAlone reports whether the service has accepted a later event, and nothing but a suggests an outage. It lets a bad
 // event become a dead letter when the topic falls quiet after it.
 func (h *History) failsAlone(a *Attempts) bool {
-	return h.accepted > a.first && !h.severalFailed && (h.firstFailed == nil || h.firstFailed == a)
+	noOtherFailed := !h.severalFailed && (h.firstFailed == nil || h.firstFailed == a)
+	return h.accepted > a.first && noOtherFailed
 }
 
 // lacksRoute reports whether the type of a has no route while other types have one. Without this rule, events of that type
@@ -140,5 +142,8 @@ func (h *History) lacksRoute(a *Attempts) bool {
 	if routed, known := h.routed[a.Type]; known {
 		return !routed
 	}
-	return a.Keyed && a.Prompt && !a.excused && len(h.routed) < maxTypes
+	return a.Keyed &&
+		a.Prompt &&
+		!a.excused &&
+		len(h.routed) < maxTypes
 }

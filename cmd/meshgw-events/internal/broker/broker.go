@@ -87,11 +87,11 @@ func Classify(err error) error {
 // Settings are what the connections to all brokers have in common.
 type Settings struct {
 	Addresses []string    // HOST:PORT
-	TLS       *tls.Config // nil for none
-	LoginFile string      // read anew for each connection; "" for none
-	User      string      // for want of a LoginFile; "" for none
+	TLS       *tls.Config // nil without TLS
+	LoginFile string      // read again for each connection; may be empty
+	User      string      // used if there is no LoginFile; may be empty
 	Password  string
-	Mechanism string // of SASL, for Kafka
+	Mechanism string // the SASL mechanism, for Kafka
 	Log       *slog.Logger
 
 	// ReadFrom and PublishTo map topics to objects that exist in the broker. Each broker has its own syntax for them.
@@ -110,7 +110,9 @@ func (s *Settings) Login() (user, password string, err error) {
 	if err != nil {
 		return "", "", fmt.Errorf("--broker-login: %w", err)
 	}
-	lines := slices.DeleteFunc(strings.Split(data, "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
+	lines := slices.DeleteFunc(strings.Split(data, "\n"), func(line string) bool {
+		return strings.TrimSpace(line) == ""
+	})
 	user, password, ok := strings.Cut(strings.Join(lines, "\n"), ":")
 	if !ok || user == "" || len(lines) > 1 {
 		return "", "", fmt.Errorf("%s: is not one line of USER:PASSWORD", s.LoginFile)

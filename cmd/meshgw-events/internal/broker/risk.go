@@ -12,7 +12,7 @@ var ErrUnsafe = fmt.Errorf("%w without losing events", ErrUnfit)
 
 // Risk is a setting of a topic, queue or stream by which the broker can delete events that were not delivered.
 type Risk struct {
-	Setting string // with its value and its effect
+	Setting string // the setting with its value and its effect
 	Severe  bool   // an ordinary backlog is enough; otherwise it takes a long outage, or a failure of the broker
 }
 
@@ -57,7 +57,11 @@ type Checks struct{ passed sync.Map }
 // broker may well store events while it can't answer questions about its configuration.
 func (c *Checks) Do(name string, check func() error) error {
 	at, known := c.passed.Load(name)
-	if last, _ := at.(time.Time); known && (time.Since(last) < recheckEvery || !c.passed.CompareAndSwap(name, at, time.Now())) {
+	last, _ := at.(time.Time)
+	if known && time.Since(last) < recheckEvery {
+		return nil
+	}
+	if known && !c.passed.CompareAndSwap(name, at, time.Now()) { // another caller has begun the check
 		return nil
 	}
 	switch err := check(); {

@@ -27,7 +27,7 @@ type Subscription struct {
 	// Deliver is called for the events of a key in order. If it returns nil, the event is acknowledged, else it comes
 	// again, here or at another replica. It ends soon after its context does.
 	Deliver func(context.Context, *event.Event) error
-	Wait    time.Duration // what Deliver may take at most after its context has ended
+	Wait    time.Duration // the longest time that Deliver may take after its context has ended
 
 	running, started atomic.Bool
 }
@@ -66,7 +66,8 @@ func (s *Subscription) Keep(ctx context.Context, log *slog.Logger, run func(cont
 			log.Warn("the subscription is not running; retrying", "topic", s.Topic, "error", err)
 		}
 		pause := again
-		if errors.Is(err, ErrUnsafe) { // only an operator can change that, and the check is expensive for the broker
+		// Only an operator can change an unsafe setting, and the check is expensive for the broker.
+		if errors.Is(err, ErrUnsafe) {
 			pause = recheckEvery
 		}
 		if !loop.Pause(ctx, pause) {

@@ -27,10 +27,10 @@ type Settings struct {
 	Topic       string
 	URL         string
 	AtOnce      int              // the number of concurrent requests
-	Attempts    int              // after which an event is put aside
-	Timeout     time.Duration    // for a response
+	Attempts    int              // the number of attempts after which an event is put aside
+	Timeout     time.Duration    // how long to wait for a response
 	PassHeaders []string         // further headers of a message that the service gets
-	Broker      broker.Publisher // for dead letters
+	Broker      broker.Publisher // receives the dead letters
 	Log         *slog.Logger
 }
 
@@ -52,8 +52,10 @@ type Deliverer struct {
 
 // New returns a deliverer.
 func New(s Settings) *Deliverer {
-	shown, _ := url.Parse(s.URL)         // the flag has checked it
-	shown.User, shown.RawQuery = nil, "" // either may be secret
+	shown, _ := url.Parse(s.URL) // the flag has checked it
+	// The login and the query may be secret.
+	shown.User = nil
+	shown.RawQuery = ""
 	s.Log = s.Log.With("url", shown.String())
 	return &Deliverer{
 		Settings:   s,
@@ -62,8 +64,9 @@ func New(s Settings) *Deliverer {
 		breaker:    newBreaker(),
 		retries:    &retries{limit: s.Attempts, crowd: s.Held() / 2, recheck: make(chan struct{}, 1)},
 		client: &http.Client{
-			Transport:     &http.Transport{MaxIdleConnsPerHost: s.AtOnce, IdleConnTimeout: 15 * time.Second, TLSHandshakeTimeout: 10 * time.Second},
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // it would become a GET
+			Transport: &http.Transport{MaxIdleConnsPerHost: s.AtOnce, IdleConnTimeout: 15 * time.Second, TLSHandshakeTimeout: 10 * time.Second},
+			// Following a redirect would turn the request into a GET.
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
 	}
 }
@@ -179,7 +182,9 @@ func (d *Deliverer) record(verdict answer.Verdict, attempts *answer.Attempts, re
 func (d *Deliverer) post(ctx context.Context, e *event.Event, attempt int) (r answer.Response, reason string) {
 	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
 	defer cancel()
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { r.Reached = true }})
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
+		r.Reached = true
+	}})
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, d.URL, bytes.NewReader(e.Data))
 	if err != nil {
 		return r, err.Error()
@@ -193,8 +198,10 @@ func (d *Deliverer) post(ctx context.Context, e *event.Event, attempt int) (r an
 		return r, errors.Unwrap(err).Error() // a *url.Error, which would repeat the query
 	}
 	defer func() { _ = resp.Body.Close() }()
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // so that the connection can be used again
-	r.Status, r.RetryAfter, r.Gateway = resp.StatusCode, resp.Header.Get("Retry-After"), resp.Header.Get("x-meshgw-error")
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // a connection is reused only if the body was read
+	r.Status = resp.StatusCode
+	r.RetryAfter = resp.Header.Get("Retry-After")
+	r.Gateway = resp.Header.Get("x-meshgw-error")
 	return r, explain(resp.Status, r.Gateway, text)
 }
 
@@ -225,15 +232,24 @@ func (d *Deliverer) bury(ctx context.Context, e *event.Event, reason string) err
 			return nil
 		}
 		if errors.Is(err, broker.ErrTooLarge) && letter.Reason != "" {
-			letter.Reason, failures = "", 0 // without it, the letter is no larger than the event; the log has it
+			// Without the reason, the letter is no larger than the event. The log has the reason.
+			letter.Reason = ""
+			failures = 0
 			continue
 		}
 		if errors.Is(err, broker.ErrTooLarge) && letter.Plain {
-			letter.Attributes, letter.Plain, failures = nil, false, 0 // the original message did not have them either
+			// The original message had no attributes either.
+			letter.Attributes = nil
+			letter.Plain = false
+			failures = 0
 			continue
 		}
 		if failures == 1 {
-			d.Log.Error("store a dead letter; tried again until it works", "topic", broker.DeadTopic(d.Topic), "error", err)
+			d.Log.Error(
+				"store a dead letter; tried again until it works",
+				"topic", broker.DeadTopic(d.Topic),
+				"error", err,
+			)
 		}
 		if !loop.Pause(ctx, answer.Backoff(failures)) {
 			return ctx.Err()

@@ -23,7 +23,7 @@ const promptWithin = 250 * time.Millisecond
 
 // retries decides when the events of a topic are posted, and when they are given up. It is safe for concurrent use.
 type retries struct {
-	limit int // of counted attempts
+	limit int // the number of counted attempts after which an event is given up
 	// crowd is the number of failing events from which new events are tried only slowly. New events are the only way to
 	// learn that the service works, so they must not all be used up before the failing events have had their attempts.
 	crowd   int

@@ -10,13 +10,18 @@ import (
 func HeaderValue(s string) string {
 	return escape(s, func(i int) bool {
 		inner := i > 0 && i < len(s)-1
-		return (s[i] > ' ' && s[i] != 0x7f) || (inner && (s[i] == ' ' || s[i] == '\t'))
+		isVisible := s[i] > ' ' && s[i] != 0x7f
+		isBlank := s[i] == ' ' || s[i] == '\t'
+		return isVisible || (inner && isBlank)
 	})
 }
 
 // Escape percent-encodes everything but visible ASCII, so that Unescape restores any bytes.
 func Escape(s string) string {
-	return escape(s, func(i int) bool { return s[i] > ' ' && s[i] <= '~' && s[i] != '"' && s[i] != '%' })
+	return escape(s, func(i int) bool {
+		isVisible := s[i] > ' ' && s[i] <= '~'
+		return isVisible && s[i] != '"' && s[i] != '%'
+	})
 }
 
 // escape percent-encodes the bytes of s for whose index keep returns false.

@@ -10,13 +10,15 @@ import (
 // Event is a CloudEvent on its way through a broker. Attributes and headers have the values that the producer wrote:
 // they are neither decoded nor encoded.
 type Event struct {
-	Key         string      // events of one key are delivered in order; "" for none
-	ContentType string      // of Data
-	Encoding    string      // the Content-Encoding of Data, if any
-	Attributes  []Attribute // without any prefix. A structured event has only those that Parse needs, since Data has all
-	Headers     []Attribute // further headers, which are not attributes
-	Data        []byte
-	Trace       string // traceparent of the request that brought it, so that the delivery belongs to the same trace
+	Key         string // events of one key are delivered in order; "" for none
+	ContentType string // the media type of Data
+	Encoding    string // the Content-Encoding of Data, if any
+	// Attributes have no prefix. A structured event has only the attributes that Parse needs, since Data has all of
+	// them.
+	Attributes []Attribute
+	Headers    []Attribute // further headers, which are not attributes
+	Data       []byte
+	Trace      string // traceparent of the request that brought it, so that the delivery belongs to the same trace
 
 	Again  bool   // published again on purpose: a broker that drops repeats has to take it
 	Reason string // why it is a dead letter; "" if it is none, or if the broker had no room for it

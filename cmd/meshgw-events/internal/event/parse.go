@@ -29,7 +29,7 @@ var ErrTooLarge = errors.New("the uncompressed body is too large")
 type Parser struct {
 	NewID       func() string // makes the id of an event whose request has no attributes
 	PassHeaders []string      // further headers that are stored with an event
-	MaxSize     int           // of a structured event or batch once it is uncompressed, in bytes
+	MaxSize     int           // the limit for a structured event or batch once it is uncompressed, in bytes
 }
 
 // Parse returns the events of a request to publish to topic, in any mode of the HTTP binding. A body without any mark of
@@ -75,9 +75,11 @@ func (p Parser) Parse(header iter.Seq2[[]byte, []byte], body []byte, topic strin
 
 // readField takes what a header field says about the event.
 func (e *Event) readField(name, value []byte, pass []string) error {
+	// The prefix ce-, in either case, marks an attribute.
 	if len(name) > 3 && name[0]|0x20 == 'c' && name[1]|0x20 == 'e' && name[2] == '-' {
 		a := Attribute{attributeName(name[3:]), string(value)}
-		if len(a.Name) > 100 || strings.ContainsFunc(a.Name, func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') }) {
+		isInvalid := func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') }
+		if len(a.Name) > 100 || strings.ContainsFunc(a.Name, isInvalid) {
 			return fmt.Errorf("ce-%s: names of attributes have only letters and digits, at most 100", a.Name)
 		}
 		if e.Attribute(a.Name) != "" {
@@ -159,7 +161,8 @@ func (e *Event) decode(maxSize int) ([]byte, error) {
 
 // attributeName returns name in lower case. It allocates only for names that are not in the standard.
 func attributeName(name []byte) string {
-	for _, known := range [...]string{"id", "source", "type", "specversion", "time", "subject", "dataschema", "partitionkey"} {
+	common := [...]string{"id", "source", "type", "specversion", "time", "subject", "dataschema", "partitionkey"}
+	for _, known := range common {
 		if len(known) == len(name) && strings.EqualFold(known, string(name)) {
 			return known
 		}

@@ -52,7 +52,7 @@ const maxDecoded = 4 << 20
 // an attribute of the producer, even an invalid one; it only adds the required attributes that are missing. A message
 // without any attributes also gets subject, unless subject is empty.
 func (e *Event) Received(topic, id, subject string) *Event {
-	e.Reason = strings.Map(func(c rune) rune { // it goes to terminals
+	e.Reason = strings.Map(func(c rune) rune { // the reason is shown on terminals
 		if unicode.IsControl(c) {
 			return ' '
 		}

@@ -67,7 +67,8 @@ func CheckPassHeader(name string) error {
 	switch lower {
 	case "content-type", EncodingHeader, KeyHeader, TraceHeader:
 		return fmt.Errorf("%s is always passed on", name)
-	case "host", "content-length", "transfer-encoding", "connection", "keep-alive", "te", "trailer", "upgrade", "expect":
+	case "host", "content-length", "transfer-encoding", "connection",
+		"keep-alive", "te", "trailer", "upgrade", "expect":
 		return fmt.Errorf("%s belongs to a single HTTP request", name)
 	case ReasonHeader, OriginHeader, "event-attempt":
 		return fmt.Errorf("%s is set by meshgw-events", name)

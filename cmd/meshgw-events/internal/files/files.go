@@ -24,7 +24,7 @@ type Value[T any] struct {
 
 	mu      sync.Mutex
 	current T
-	changed []time.Time // of the files that current comes from
+	changed []time.Time // the modification times of the files that current comes from
 	checked time.Time
 }
 

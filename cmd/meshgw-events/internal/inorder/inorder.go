@@ -8,7 +8,7 @@ type Queue struct {
 	workers sync.WaitGroup
 
 	mu   sync.Mutex
-	keys map[string][]func() // those that have a worker, with the jobs that wait for it
+	keys map[string][]func() // the keys that have a worker, each with the jobs that wait for it
 }
 
 // New returns an empty queue.

@@ -37,7 +37,8 @@ func (c *Collector) Describe(chan<- *prometheus.Desc) {}
 func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	send := func(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
 		names := []string{"topic"}[:len(labels)]
-		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("meshgw_events_"+name, help, names, nil), kind, value, labels...)
+		description := prometheus.NewDesc("meshgw_events_"+name, help, names, nil)
+		out <- prometheus.MustNewConstMetric(description, kind, value, labels...)
 	}
 	const counter, gauge = prometheus.CounterValue, prometheus.GaugeValue
 	send(gauge, "broker_up", "1 if the broker answers", oneIf(c.Watch.Up()))

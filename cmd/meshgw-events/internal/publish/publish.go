@@ -23,10 +23,10 @@ const Prefix = "/publish/"
 type Handler struct {
 	Broker   broker.Publisher
 	Watch    *broker.Watch
-	Timeout  time.Duration   // for the broker's acknowledgement
-	MaxSize  int             // of a body, in bytes
-	MaxBytes int64           // of all bodies that wait for the broker
-	Topics   map[string]bool // that clients may use; empty for any
+	Timeout  time.Duration   // how long to wait for the broker's acknowledgement
+	MaxSize  int             // the limit for one body, in bytes
+	MaxBytes int64           // the limit for all bodies that wait for the broker
+	Topics   map[string]bool // the topics that clients may use; if empty, they may use any
 	// PassHeaders are further request headers that are stored with an event.
 	PassHeaders []string
 
@@ -54,7 +54,7 @@ func (h *Handler) Serve(c *fasthttp.RequestCtx) {
 		return
 	}
 	size := c.Request.Header.ContentLength()
-	if size < 0 { // it comes in chunks
+	if size < 0 { // the body comes in chunks
 		size = h.MaxSize
 	}
 	if size > h.MaxSize {
@@ -77,7 +77,8 @@ func (h *Handler) Serve(c *fasthttp.RequestCtx) {
 		refuse(c, fasthttp.StatusRequestEntityTooLarge, fmt.Errorf("the body is larger than %d bytes", h.MaxSize))
 		return
 	}
-	events, err := event.Parser{NewID: rand.Text, PassHeaders: h.PassHeaders, MaxSize: h.MaxSize}.Parse(c.Request.Header.All(), body, topic)
+	parser := event.Parser{NewID: rand.Text, PassHeaders: h.PassHeaders, MaxSize: h.MaxSize}
+	events, err := parser.Parse(c.Request.Header.All(), body, topic)
 	switch {
 	case errors.Is(err, event.ErrTooLarge):
 		refuse(c, fasthttp.StatusRequestEntityTooLarge, err)
@@ -89,7 +90,8 @@ func (h *Handler) Serve(c *fasthttp.RequestCtx) {
 		refuse(c, fasthttp.StatusBadRequest, err)
 		return
 	}
-	if len(events) > 0 && len(c.Request.Header.ContentEncoding()) > 0 && events[0].Encoding == "" { // a batch that was uncompressed
+	if len(events) > 0 && len(c.Request.Header.ContentEncoding()) > 0 && events[0].Encoding == "" {
+		// The parser has uncompressed a batch.
 		defer h.waiting.Add(-int64(h.MaxSize))
 		if h.waiting.Add(int64(h.MaxSize)) > h.MaxBytes {
 			h.Unpublished.Add(1)
@@ -146,9 +148,12 @@ func (h *Handler) topic(path string) (string, error) {
 // CheckTopic accepts the names that all brokers know: up to 200 letters, digits, dots, underscores and hyphens.
 func CheckTopic(topic string) error {
 	odd := func(c rune) bool {
-		return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '.' && c != '_' && c != '-'
+		isAlphanumeric := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9')
+		return !isAlphanumeric && c != '.' && c != '_' && c != '-'
 	}
-	if topic == "" || len(topic) > 200 || strings.ContainsFunc(topic, odd) || strings.Trim(topic, ".") != topic || strings.Contains(topic, "..") {
+	hasWrongLength := topic == "" || len(topic) > 200
+	hasStrayDot := strings.Trim(topic, ".") != topic || strings.Contains(topic, "..")
+	if hasWrongLength || hasStrayDot || strings.ContainsFunc(topic, odd) {
 		return fmt.Errorf("%q can't be a topic: it needs 1 to 200 letters, digits, underscores, hyphens, and dots between them", topic)
 	}
 	return nil

@@ -71,7 +71,7 @@ func respond(c *fasthttp.RequestCtx, status int, p problem) {
 	c.SetStatusCode(status)
 	c.SetContentType("application/json")
 	if status == fasthttp.StatusServiceUnavailable {
-		c.Response.Header.Set("Retry-After", strconv.Itoa(1+rand.IntN(3))) // not all at once
+		c.Response.Header.Set("Retry-After", strconv.Itoa(1+rand.IntN(3))) // clients should not all retry at once
 	}
 	body, _ := json.Marshal(p) // strings and numbers
 	c.SetBody(append(body, '\n'))

@@ -38,7 +38,8 @@ func (d *denials) since(began time.Time, subject, stream string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for denied, at := range d.at {
-		if !at.Before(began) && (denied == subject || (strings.HasPrefix(denied, "$JS.") && strings.HasSuffix(denied, "."+stream))) {
+		isAboutStream := strings.HasPrefix(denied, "$JS.") && strings.HasSuffix(denied, "."+stream)
+		if !at.Before(began) && (denied == subject || isAboutStream) {
 			return fmt.Errorf("%w: the login may not publish to %s", broker.ErrDenied, denied)
 		}
 	}

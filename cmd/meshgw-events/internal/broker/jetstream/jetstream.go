@@ -23,7 +23,7 @@ type JetStream struct {
 	options  Options
 	conn     *nats.Conn
 	js       jetstream.JetStream
-	checks   broker.Checks // of the subjects that events are published to
+	checks   broker.Checks // the checks of the subjects that events are published to
 	denials  *denials
 }
 
@@ -42,11 +42,16 @@ func Open(s *broker.Settings, o Options) (*JetStream, error) {
 	options := []nats.Option{
 		nats.Name("meshgw-events"),
 		nats.RetryOnFailedConnect(true),
-		nats.MaxReconnects(-1), // after 60 attempts it would give up for good
+		// By default, the client gives up for good after 60 attempts.
+		nats.MaxReconnects(-1),
 		nats.ReconnectWait(200 * time.Millisecond),
-		nats.IgnoreAuthErrorAbort(),        // it would give up after two, though the file with the login may change
-		nats.ReconnectBufSize(-1),          // it would keep events while it is disconnected, and send them after their clients got an error
-		nats.PingInterval(2 * time.Second), // a server that vanishes would be noticed after minutes
+		// By default, the client gives up after two rejected logins, although the file with the login may change.
+		nats.IgnoreAuthErrorAbort(),
+		// With a buffer, the client would keep events while it is disconnected, and send them after their publishers
+		// got an error.
+		nats.ReconnectBufSize(-1),
+		// By default, a server that vanishes is noticed only after minutes.
+		nats.PingInterval(2 * time.Second),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			denials.note(err)
 			s.Log.Error("nats", "error", err)
@@ -113,7 +118,9 @@ func token(path string) (string, error) {
 		return "", err
 	}
 	text, marked := strings.CutPrefix(strings.TrimSpace(text), ":")
-	if text == "" || strings.Contains(text, "\n") || (!marked && strings.Contains(text, ":")) {
+	isOneLine := text != "" && !strings.Contains(text, "\n")
+	hasUser := !marked && strings.Contains(text, ":")
+	if !isOneLine || hasUser {
 		return "", fmt.Errorf("%s: is not one line with a token", path)
 	}
 	return text, nil

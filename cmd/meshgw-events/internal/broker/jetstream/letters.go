@@ -31,7 +31,8 @@ func (j *JetStream) Letters(ctx context.Context, topic string, see func(*event.E
 		if err != nil {
 			return err
 		}
-		remove, err := see(read(msg.Header, msg.Data, msg.Time).Received(topic, strconv.FormatUint(msg.Sequence, 10), ""))
+		letter := read(msg.Header, msg.Data, msg.Time).Received(topic, strconv.FormatUint(msg.Sequence, 10), "")
+		remove, err := see(letter)
 		if err != nil {
 			return err
 		}

@@ -24,10 +24,12 @@ func (j *JetStream) Publish(ctx context.Context, topic string, e *event.Event) e
 		return err
 	}
 	began := time.Now()
-	checked, find := "subject "+subject, func() (jetstream.Stream, error) { return j.streamOf(ctx, subject) }
+	checked := "subject " + subject
+	find := func() (jetstream.Stream, error) { return j.streamOf(ctx, subject) }
 	if subject == "" {
 		subject = topic + "." + broker.Part(topic, e)
-		checked, find = topic, func() (jetstream.Stream, error) { return j.declare(ctx, topic) }
+		checked = topic
+		find = func() (jetstream.Stream, error) { return j.declare(ctx, topic) }
 	}
 	err = j.checks.Do(checked, func() error {
 		stream, err := find()
@@ -99,7 +101,8 @@ func message(subject string, e *event.Event) *nats.Msg {
 	if e.Structured() {
 		h.Set("Content-Type", e.ContentType)
 	} else if e.ContentType != "" {
-		h.Set(dataTypeHeader, strings.ReplaceAll(e.ContentType, "%", "%25")) // read decodes it, as version 0.3.0 encodes it
+		// The percent sign is escaped because read decodes this header, which version 0.3.0 encodes.
+		h.Set(dataTypeHeader, strings.ReplaceAll(e.ContentType, "%", "%25"))
 	}
 	if e.Encoding != "" {
 		h.Set(event.EncodingHeader, e.Encoding)

@@ -16,7 +16,8 @@ import (
 
 // Error codes of the server.
 const (
-	noPeers               jetstream.ErrorCode = 10005 // the cluster has fewer usable servers than the stream has replicas
+	// noPeers means that the cluster has fewer usable servers than the stream has replicas.
+	noPeers               jetstream.ErrorCode = 10005
 	insufficientResources jetstream.ErrorCode = 10023
 	messageTooLarge       jetstream.ErrorCode = 10054
 	subjectsOverlap       jetstream.ErrorCode = 10065
@@ -71,7 +72,7 @@ func (j *JetStream) create(ctx context.Context, topic string) (jetstream.Stream,
 	config := jetstream.StreamConfig{
 		Name:       streamName(topic),
 		Subjects:   []string{topic + ".*"},
-		Retention:  jetstream.WorkQueuePolicy, // until it is delivered
+		Retention:  jetstream.WorkQueuePolicy, // keeps an event until it is delivered
 		Discard:    jetstream.DiscardNew,      // the default drops the oldest events, which nobody may have got yet
 		Duplicates: 2 * time.Minute,
 		Replicas:   3,
@@ -91,10 +92,20 @@ func (j *JetStream) create(ctx context.Context, topic string) (jetstream.Stream,
 		case err != nil:
 			return nil, err
 		default:
-			if cluster := stream.CachedInfo().Cluster; config.Replicas < 3 && cluster != nil && cluster.RaftGroup != "" {
-				j.settings.Log.Warn("the cluster has too few servers for three replicas", "stream", config.Name, "replicas", config.Replicas)
+			cluster := stream.CachedInfo().Cluster
+			if config.Replicas < 3 && cluster != nil && cluster.RaftGroup != "" {
+				j.settings.Log.Warn(
+					"the cluster has too few servers for three replicas",
+					"stream", config.Name,
+					"replicas", config.Replicas,
+				)
 			}
-			j.settings.Log.Info("created a stream", "stream", config.Name, "replicas", config.Replicas, "max_bytes", config.MaxBytes)
+			j.settings.Log.Info(
+				"created a stream",
+				"stream", config.Name,
+				"replicas", config.Replicas,
+				"max_bytes", config.MaxBytes,
+			)
 			return stream, nil
 		}
 	}
@@ -142,7 +153,10 @@ func (j *JetStream) weigh(stream jetstream.Stream) error {
 	var risks []broker.Risk
 	limit := func(setting string, value, enough int64, rejectsNew bool) {
 		if value > 0 && !rejectsNew {
-			risks = append(risks, broker.Risk{Setting: fmt.Sprintf("the limit %s=%d discards the oldest events", setting, value), Severe: value < enough})
+			risks = append(risks, broker.Risk{
+				Setting: fmt.Sprintf("the limit %s=%d discards the oldest events", setting, value),
+				Severe:  value < enough,
+			})
 		}
 	}
 	limit("max_msgs", c.MaxMsgs, broker.EnoughEvents, c.Discard == jetstream.DiscardNew)
@@ -152,7 +166,10 @@ func (j *JetStream) weigh(stream jetstream.Stream) error {
 		risks = append(risks, broker.AgeRisk("the limit max_age", c.MaxAge))
 	}
 	if c.Retention == jetstream.InterestPolicy && info.State.Consumers == 0 {
-		risks = append(risks, broker.Risk{Setting: "interest retention deletes events at once while the stream has no consumer", Severe: true})
+		risks = append(risks, broker.Risk{
+			Setting: "interest retention deletes events at once while the stream has no consumer",
+			Severe:  true,
+		})
 	}
 	if c.Storage == jetstream.MemoryStorage {
 		risks = append(risks, broker.Risk{Setting: "memory storage loses events when the servers restart"})

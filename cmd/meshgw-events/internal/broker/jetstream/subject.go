@@ -12,7 +12,8 @@ import (
 func checkNames(s *broker.Settings) error {
 	for topic, from := range s.ReadFrom {
 		stream, filter, filtered := strings.Cut(from, "/")
-		if !validSubject(stream, false) || strings.Contains(stream, ".") || (filtered && !validSubject(filter, true)) {
+		isStream := validSubject(stream, false) && !strings.Contains(stream, ".")
+		if !isStream || (filtered && !validSubject(filter, true)) {
 			return fmt.Errorf("--read-from %s: %q is not STREAM or STREAM/FILTER", topic, from)
 		}
 	}

@@ -71,7 +71,7 @@ type reader struct {
 	subscription *broker.Subscription
 	existing     bool // the stream was named with --read-from
 	jobs         *inorder.Queue
-	reconnects   uint64 // of the connection when the reader began
+	reconnects   uint64 // the connection's number of reconnects when the reader began
 }
 
 func (r *reader) run(ctx context.Context) error {
@@ -89,10 +89,10 @@ func (r *reader) run(ctx context.Context) error {
 		}
 		states[i] = consumers[i].CachedInfo()
 	}
-	if _, err := stream.Info(ctx); err != nil { // it has consumers now
+	if _, err := stream.Info(ctx); err != nil { // refreshes the cached state, because the stream has consumers now
 		return err
 	}
-	_ = r.weigh(stream) // it logs the risks; reading the stream adds nothing to them
+	_ = r.weigh(stream) // weigh logs the risks; reading the stream adds nothing to them
 	r.prepareLetters(ctx)
 
 	defer r.jobs.Wait()
@@ -129,7 +129,8 @@ func (r *reader) open(ctx context.Context, name, filter string) (jetstream.Strea
 		return nil, fmt.Errorf("stream %s: %w", name, err)
 	}
 	c := stream.CachedInfo().Config
-	copies := c.Mirror != nil || len(c.Sources) > 0 || c.SubjectTransform != nil // then it can store any subject
+	// A stream that copies or transforms messages can store any subject.
+	copies := c.Mirror != nil || len(c.Sources) > 0 || c.SubjectTransform != nil
 	if filter != "" && !copies && !slices.ContainsFunc(c.Subjects, func(s string) bool { return overlap(s, filter) }) {
 		return nil, fmt.Errorf("the filter %s matches none of the subjects of stream %s: %s", filter, name, strings.Join(c.Subjects, ", "))
 	}
@@ -179,7 +180,8 @@ func (r *reader) survey(ctx context.Context, stream jetstream.Stream, parts []pa
 	if err != nil {
 		return
 	}
-	unread := info.State.NumSubjects > uint64(len(parts)) // then listing the subjects could be expensive
+	// With more subjects than parts, some are unread, and listing them could be expensive.
+	unread := info.State.NumSubjects > uint64(len(parts))
 	if !unread && info.State.NumSubjects > 0 {
 		if info, err = stream.Info(ctx, jetstream.WithSubjectFilter(">")); err != nil {
 			return
@@ -230,7 +232,7 @@ func (r *reader) read(ctx context.Context, consumer jetstream.Consumer, p part) 
 type heldMessage struct {
 	msg      jetstream.Msg
 	event    *event.Event
-	sequence uint64 // in the stream
+	sequence uint64 // the message's number in the stream
 	release  func()
 }
 
@@ -245,7 +247,7 @@ func (r *reader) settle(m heldMessage, err error) {
 	switch {
 	case r.interrupted(): // if the server has lost its data, the sequence number now belongs to another event
 	case err == nil:
-		_ = m.msg.Ack() // if it is lost, the event comes again
+		_ = m.msg.Ack() // if the acknowledgement is lost, the event comes again
 	default:
 		_ = m.msg.Nak() // another replica needn't wait
 	}
@@ -263,7 +265,7 @@ func keep(msg jetstream.Msg) (release func()) {
 			case <-done:
 				return
 			case <-tick.C:
-				_ = msg.InProgress() // if it fails, the event comes again
+				_ = msg.InProgress() // if the call fails, the event comes again
 			}
 		}
 	})

@@ -52,10 +52,16 @@ func risks(configs []kadm.Config) []broker.Risk {
 		n, _ := strconv.ParseInt(value, 10, 64)
 		setting := c.Key + "=" + value
 		switch {
-		case c.Key == "cleanup.policy" && strings.Contains(value, "compact"): // its owner wants only the latest event of a key
-			found = append(found, broker.Risk{Setting: setting + " deletes an event when a later event has the same key"})
+		case c.Key == "cleanup.policy" && strings.Contains(value, "compact"):
+			// The owner of a compacted topic wants only the latest event of a key.
+			found = append(found, broker.Risk{
+				Setting: setting + " deletes an event when a later event has the same key",
+			})
 		case c.Key == "retention.bytes" && n > 0:
-			found = append(found, broker.Risk{Setting: setting + " deletes the oldest events of a large backlog", Severe: n < broker.EnoughBytes})
+			found = append(found, broker.Risk{
+				Setting: setting + " deletes the oldest events of a large backlog",
+				Severe:  n < broker.EnoughBytes,
+			})
 		case c.Key == "retention.ms" && n > 0 && n < usualRetention.Milliseconds():
 			found = append(found, broker.AgeRisk(c.Key, time.Duration(n)*time.Millisecond))
 		case c.Key == "unclean.leader.election.enable" && value == "true":

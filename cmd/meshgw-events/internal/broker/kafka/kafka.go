@@ -19,7 +19,7 @@ import (
 // Kafka is a broker.
 type Kafka struct {
 	settings *broker.Settings
-	client   *kgo.Client // for publishing
+	client   *kgo.Client // the client for publishing
 	checks   broker.Checks
 
 	// Kafka rejects whole batches. The events of a rejected batch are sent again one by one, with a client of their own,
@@ -38,7 +38,11 @@ const (
 // Open connects when the first event comes. compression is none, gzip, snappy, lz4 or zstd.
 func Open(s *broker.Settings, compression string) (*Kafka, error) {
 	codec, ok := map[string]kgo.CompressionCodec{
-		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+		"none":   kgo.NoCompression(),
+		"gzip":   kgo.GzipCompression(),
+		"snappy": kgo.SnappyCompression(),
+		"lz4":    kgo.Lz4Compression(),
+		"zstd":   kgo.ZstdCompression(),
 	}[compression]
 	if !ok {
 		return nil, fmt.Errorf("--kafka-compression: %q is not none, gzip, snappy, lz4 or zstd", compression)
@@ -72,7 +76,7 @@ func connection(s *broker.Settings) ([]kgo.Opt, error) {
 		kgo.ClientID("meshgw-events"),
 		kgo.SeedBrokers(s.Addresses...),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }),
-		kgo.MetadataMinAge(500 * time.Millisecond), // it takes as long to find a new leader: 5 s by default
+		kgo.MetadataMinAge(500 * time.Millisecond), // finding a new leader takes this long; the default is 5 s
 		kgo.DialTimeout(3 * time.Second),
 	}
 	if s.TLS != nil {

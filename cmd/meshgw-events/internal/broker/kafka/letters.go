@@ -95,7 +95,12 @@ func (k *Kafka) read(ctx context.Context, topic string, spans map[int32]span, se
 	for n, s := range spans {
 		from[n] = kgo.NewOffset().At(s.begin)
 	}
-	client, err := kgo.NewClient(append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: from}))...)
+	options = append(options,
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.KeepControlRecords(),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: from}),
+	)
+	client, err := kgo.NewClient(options...)
 	if err != nil {
 		return err
 	}
@@ -108,7 +113,7 @@ func (k *Kafka) read(ctx context.Context, topic string, spans map[int32]span, se
 		for _, r := range fetches.Records() {
 			end := spans[r.Partition].end
 			if r.Offset >= end {
-				continue // published since
+				continue // the record was published after the span was read
 			}
 			if !r.Attrs.IsControl() {
 				if err := see(r); err != nil {

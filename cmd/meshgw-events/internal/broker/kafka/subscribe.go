@@ -36,7 +36,7 @@ func (k *Kafka) Subscribe(ctx context.Context, s *broker.Subscription) error {
 type member struct {
 	kafka        *Kafka
 	subscription *broker.Subscription
-	topic        string // in Kafka
+	topic        string // the name of the topic in Kafka
 	client       *kgo.Client
 	window       *window
 	jobs         *inorder.Queue
@@ -49,7 +49,7 @@ func (k *Kafka) subscribe(ctx context.Context, s *broker.Subscription) error {
 	if err != nil {
 		return err
 	}
-	_ = k.check(ctx, topic) // it logs the risks; reading the topic adds nothing to them
+	_ = k.check(ctx, topic) // check logs the risks; reading the topic adds nothing to them
 	dead := broker.DeadTopic(s.Topic)
 	if err := k.check(ctx, dead); err != nil {
 		k.settings.WarnOnce("dead letters can't be stored, so a failing event will hold up its partition", "topic "+dead, err.Error())
@@ -90,7 +90,7 @@ func (m *member) join() error {
 		}),
 		kgo.OnPartitionsRevoked(func(ctx context.Context, client *kgo.Client, lost map[string][]int32) {
 			m.window.drop(lost[m.topic])
-			m.commit(ctx, client) // with a function of one's own nobody else does it
+			m.commit(ctx, client) // this callback replaces the default callback, which would commit
 		}),
 		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, lost map[string][]int32) {
 			m.joined.Store(false)
@@ -115,7 +115,8 @@ func (m *member) read(ctx context.Context) error {
 			if _, lost := errors.AsType[*kgo.ErrDataLoss](failed.Err); !lost {
 				return failed.Err
 			}
-			m.kafka.settings.Log.Error("the broker has lost events", "topic", m.topic, "error", failed.Err) // the client goes on
+			// The client goes on after this error.
+			m.kafka.settings.Log.Error("the broker has lost events", "topic", m.topic, "error", failed.Err)
 		}
 	}
 }

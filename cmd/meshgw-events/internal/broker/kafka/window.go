@@ -25,11 +25,11 @@ const (
 type window struct {
 	client *kgo.Client
 	topic  string
-	limit  int           // of records that are not done
+	limit  int           // the limit for held
 	freed  chan struct{} // wakes the goroutine that waits in room
 
 	mu         sync.Mutex
-	partitions map[int32]*partition // that the group has assigned to this replica
+	partitions map[int32]*partition // the partitions that the group has assigned to this replica
 	held       int                  // records that are not done
 	hogged     bool                 // one stuck partition has most of them, so the limit is doubled for the others
 }

@@ -22,7 +22,7 @@ func (d *dialer) dial() (*amqp.Connection, error) {
 		return nil, err
 	}
 	if user == "" {
-		user, password = "guest", "guest" // as RabbitMQ is installed
+		user, password = "guest", "guest" // the default login of RabbitMQ
 	}
 	config := amqp.Config{
 		SASL:       []amqp.Authentication{&amqp.PlainAuth{Username: user, Password: password}},
@@ -33,7 +33,8 @@ func (d *dialer) dial() (*amqp.Connection, error) {
 	}
 	scheme := "amqp://"
 	if d.settings.TLS != nil {
-		scheme, config.TLSClientConfig = "amqps://", d.settings.TLS.Clone() // DialConfig writes the host's name to it
+		scheme = "amqps://"
+		config.TLSClientConfig = d.settings.TLS.Clone() // DialConfig writes the host's name to it
 	}
 	all := d.settings.Addresses
 	return amqp.DialConfig(scheme+all[int(d.attempts.Add(1)-1)%len(all)]+"/", config)

@@ -26,9 +26,9 @@ type expiryProbe struct {
 	// renewAfter is the age at which a test that has found nothing begins again. Zero means never.
 	renewAfter time.Duration
 
-	conn   *amqp.Connection // which owns the queue; nil while no test runs
+	conn   *amqp.Connection // the connection that owns the queue; nil while no test runs
 	born   time.Time        // when the test began
-	due    time.Time        // of the next look
+	due    time.Time        // when the next look is due
 	limit  time.Duration    // zero unless a policy was found
 	unsafe error            // set if the limit is a severe risk
 }
@@ -41,7 +41,8 @@ type expiryProbe struct {
 func (g *guard) expiryProbes() []*expiryProbe {
 	probes := []*expiryProbe{{guard: g, setting: "the expires limit of a policy", queue: g.probeName("expires")}}
 	if g.letters == nil {
-		for name, renewAfter := range map[string]time.Duration{"ttl": 0, "ttl-minute": time.Minute, "ttl-hour": time.Hour} {
+		renewals := map[string]time.Duration{"ttl": 0, "ttl-minute": time.Minute, "ttl-hour": time.Hour}
+		for name, renewAfter := range renewals {
 			probes = append(probes, &expiryProbe{
 				guard:      g,
 				setting:    "the message-ttl limit of a policy",
@@ -109,7 +110,7 @@ func (p *expiryProbe) begin(ctx context.Context, conn *amqp.Connection) error {
 	if !p.message {
 		return nil
 	}
-	if _, err := ch.QueuePurge(p.queue, false); err != nil { // it may have the message of the previous test
+	if _, err := ch.QueuePurge(p.queue, false); err != nil { // the queue may have the message of the previous test
 		return err
 	}
 	return ch.send(ctx, destination{key: p.queue}, amqp.Publishing{})
@@ -138,7 +139,8 @@ func (p *expiryProbe) observe(gone bool, age time.Duration) {
 	switch {
 	case gone && (p.limit == 0 || age < p.limit/2): // the first result is too high if the policy was added later
 		p.limit = age.Round(time.Second)
-		p.unsafe = p.guard.rabbit.settings.Weigh(p.guard.object(), []broker.Risk{broker.AgeRisk(p.setting, p.limit)})
+		risk := broker.AgeRisk(p.setting, p.limit)
+		p.unsafe = p.guard.rabbit.settings.Weigh(p.guard.object(), []broker.Risk{risk})
 	case !gone && age > 2*p.limit: // the policy was changed
 		p.limit = 0
 		p.unsafe = nil

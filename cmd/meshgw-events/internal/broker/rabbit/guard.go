@@ -32,7 +32,7 @@ const (
 type guard struct {
 	rabbit  *Rabbit
 	topic   string
-	letters *guard        // of the topic for dead letters; nil if topic is such a topic
+	letters *guard        // the guard of the topic for dead letters; nil if topic is such a topic
 	checked chan struct{} // closed once there are findings
 	found   atomic.Pointer[findings]
 }
@@ -91,7 +91,7 @@ func (g *guard) wait(ctx context.Context) (findings, error) {
 func (g *guard) run(ctx context.Context) {
 	var (
 		overflow error
-		due      time.Time        // of the next check of overflow
+		due      time.Time        // when the next check of overflow is due
 		safeOn   *amqp.Connection // the connection of the last check, if that check has passed
 	)
 	probes := g.expiryProbes()
@@ -101,7 +101,8 @@ func (g *guard) run(ctx context.Context) {
 		if err != nil {
 			continue
 		}
-		if time.Now().After(due) || (safeOn != nil && safeOn != conn) { // a broker that was restarted may have new policies
+		// A broker that was restarted may have new policies.
+		if time.Now().After(due) || (safeOn != nil && safeOn != conn) {
 			due = time.Now().Add(overflowRetry)
 			safeOn = nil
 			switch err := g.checkOverflow(ctx, conn); {

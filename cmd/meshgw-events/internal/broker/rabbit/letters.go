@@ -29,7 +29,8 @@ func (r *Rabbit) Letters(ctx context.Context, topic string, see func(*event.Even
 	if err != nil {
 		return err
 	}
-	var failed error // after an error of see, the remaining letters are still moved, which keeps their order
+	// After see has failed, the remaining letters are still moved, which keeps their order.
+	var failed error
 	for ; count > 0 && ctx.Err() == nil; count-- {
 		d, ok, err := ch.Get(q.String(), false)
 		if err != nil {

@@ -37,7 +37,8 @@ func message(e *event.Event) amqp.Publishing {
 	}
 	// Transient is the default, and confirmed all the same.
 	m := amqp.Publishing{DeliveryMode: amqp.Persistent, Timestamp: time.Now(), Headers: headers, Body: e.Data}
-	m.ContentType, m.ContentEncoding = property(headers, "content-type", e.ContentType), property(headers, event.EncodingHeader, e.Encoding)
+	m.ContentType = property(headers, "content-type", e.ContentType)
+	m.ContentEncoding = property(headers, event.EncodingHeader, e.Encoding)
 	for name, field := range properties(&m.CorrelationId, &m.ReplyTo, &m.Type) { // a dead letter keeps them
 		if value, ok := headers[name].(string); ok {
 			delete(headers, name)
@@ -65,7 +66,8 @@ func property(headers amqp.Table, name, value string) string {
 func duplicate(d *amqp.Delivery) amqp.Publishing {
 	headers := amqp.Table{routingKeyHeader: d.RoutingKey}
 	maps.Copy(headers, d.Headers)
-	for _, name := range []string{countHeader, "x-acquired-count", "CC", "BCC"} { // the last two would route it to more queues
+	// CC and BCC would route the message to more queues.
+	for _, name := range []string{countHeader, "x-acquired-count", "CC", "BCC"} {
 		delete(headers, name)
 	}
 	return amqp.Publishing{
@@ -89,9 +91,10 @@ func duplicate(d *amqp.Delivery) amqp.Publishing {
 func fitsFrame(m *amqp.Publishing, frameSize int) bool {
 	const (
 		perHeader = 6    // the lengths of name and value, and the type
-		reserve   = 1024 // for the frame itself, and for headers that the broker adds
+		reserve   = 1024 // room for the frame itself, and for headers that the broker adds
 	)
-	size := reserve + len(m.ContentType) + len(m.ContentEncoding) + len(m.CorrelationId) + len(m.ReplyTo) + len(m.MessageId) + len(m.Type) + len(m.AppId)
+	size := reserve + len(m.ContentType) + len(m.ContentEncoding)
+	size += len(m.CorrelationId) + len(m.ReplyTo) + len(m.MessageId) + len(m.Type) + len(m.AppId)
 	for name, value := range m.Headers {
 		size += perHeader + len(name) + len(text(value))
 	}
@@ -136,7 +139,8 @@ func contentID(e *event.Event, routingKey, appID string) string {
 	}
 	slices.Sort(headers)
 	h := sha256.New()
-	_, _ = fmt.Fprintf(h, "%q %d %q\n", []string{routingKey, appID, e.Key, e.ContentType, e.Encoding}, e.Published.Unix(), headers) // a hash never fails
+	fields := []string{routingKey, appID, e.Key, e.ContentType, e.Encoding}
+	_, _ = fmt.Fprintf(h, "%q %d %q\n", fields, e.Published.Unix(), headers) // a hash never fails
 	_, _ = h.Write(e.Data)
 	return base32.StdEncoding.EncodeToString(h.Sum(nil))[:26]
 }
@@ -161,8 +165,9 @@ func text(value any) string {
 func contentCoding(property string) string {
 	isCharset := func(name string) bool {
 		name = strings.ToLower(strings.TrimSpace(name))
-		return slices.ContainsFunc([]string{"utf", "iso-", "us-ascii", "ascii", "latin", "windows-", "binary", "7bit", "8bit"},
-			func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+		prefixes := []string{"utf", "iso-", "us-ascii", "ascii", "latin", "windows-", "binary", "7bit", "8bit"}
+		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 	}
-	return strings.Join(slices.DeleteFunc(strings.FieldsFunc(property, func(c rune) bool { return c == ',' || c == ':' }), isCharset), ",")
+	names := strings.FieldsFunc(property, func(c rune) bool { return c == ',' || c == ':' })
+	return strings.Join(slices.DeleteFunc(names, isCharset), ",")
 }

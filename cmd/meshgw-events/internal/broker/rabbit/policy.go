@@ -53,8 +53,8 @@ func (r *Rabbit) checkDeliveryLimit(ctx context.Context, conn *amqp.Connection, 
 		r.settings.WarnOnce("a queue is not protected against policies", "queue "+name,
 			"a max-length or message-ttl policy would delete its events; to avoid that, delete "+object+" while they are empty, and they are created again")
 	case limit >= 0:
-		r.settings.WarnOnce("a policy sets a delivery limit", object,
-			fmt.Sprintf("with delivery-limit=%d, an event with a key becomes a dead letter if it is held during more restarts than that", limit))
+		const format = "with delivery-limit=%d, an event with a key becomes a dead letter if it is held during more restarts than that"
+		r.settings.WarnOnce("a policy sets a delivery limit", object, fmt.Sprintf(format, limit))
 	}
 	return nil
 }
@@ -79,7 +79,8 @@ func openProbe(conn *amqp.Connection, name string, further amqp.Table) (ch *chan
 	maps.Copy(arguments, further)
 	arguments["x-expires"] = time.Minute.Milliseconds() // in case this process dies
 	// A policy's dead-letter exchange must not get the test message. No queue has this name.
-	arguments["x-dead-letter-exchange"], arguments["x-dead-letter-routing-key"] = "", name+"-none"
+	arguments["x-dead-letter-exchange"] = ""
+	arguments["x-dead-letter-routing-key"] = name + "-none"
 	arguments["x-dead-letter-strategy"] = "at-most-once"
 	if err := create(conn, name, arguments); err != nil {
 		return nil, nil, err
@@ -112,7 +113,8 @@ func dropsHead(ctx context.Context, conn *amqp.Connection, name string) (bool, e
 		return false, err
 	}
 	defer remove()
-	first, second := "first", rand.Text() // the queue may be left over from an interrupted test
+	first := "first"
+	second := rand.Text() // the queue may be left over from an interrupted test
 	for _, kind := range []string{first, second} {
 		if err := ch.send(ctx, destination{key: name}, amqp.Publishing{Type: kind}); errors.Is(err, errRefused) {
 			return false, nil
@@ -172,7 +174,7 @@ func next(ctx context.Context, ch *channel, name string, messages <-chan amqp.De
 			case !ok:
 				return d, false, errors.New("the test queue has gone")
 			case d.Type != marker:
-				if marked { // it was only late; the marker follows
+				if marked { // the test message was only late, and the marker follows
 					if m, ok := <-messages; ok {
 						_ = m.Ack(false)
 					}

@@ -30,7 +30,7 @@ type publisher struct {
 
 	mu   sync.Mutex
 	conn *amqp.Connection // nil while there is none
-	why  error            // there is none, or it takes nothing
+	why  error            // the reason why there is no connection, or why it takes no events
 }
 
 // channel has one event under way at a time: a return that is there when its confirmation comes is that event's.
@@ -131,7 +131,9 @@ func explain(err error) error {
 // ensure declares q if need be, unless q is zero.
 func (p *publisher) ensure(conn *amqp.Connection, q queue) error {
 	value, known := p.known.Load(q)
-	if deleted, _ := value.(time.Time); q != (queue{}) && (!known || (!deleted.IsZero() && time.Since(deleted) > redeclareAfter)) {
+	deleted, _ := value.(time.Time)
+	isDue := !known || (!deleted.IsZero() && time.Since(deleted) > redeclareAfter)
+	if q != (queue{}) && isDue {
 		if err := declare(conn, q); err != nil {
 			return fmt.Errorf("declare queue %s: %w", q, err)
 		}
@@ -162,7 +164,9 @@ func open(conn *amqp.Connection) (*channel, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &channel{ch, ch.NotifyReturn(make(chan amqp.Return, 1)), ch.NotifyClose(make(chan *amqp.Error, 1))}, ch.Confirm(false)
+	returns := ch.NotifyReturn(make(chan amqp.Return, 1))
+	closed := ch.NotifyClose(make(chan *amqp.Error, 1))
+	return &channel{ch, returns, closed}, ch.Confirm(false)
 }
 
 var (

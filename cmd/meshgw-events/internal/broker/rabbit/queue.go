@@ -69,7 +69,8 @@ func quorum(conn *amqp.Connection) amqp.Table {
 	version, _ := conn.Properties["version"].(string)
 	first, _, _ := strings.Cut(version, ".")
 	if major, _ := strconv.Atoi(first); major >= 4 {
-		arguments["x-delivery-limit"] = int64(-1) // it would drop events that come back 20 times, as in a long outage
+		// By default, the broker drops events that come back 20 times, as they do in a long outage.
+		arguments["x-delivery-limit"] = int64(-1)
 	}
 	return arguments
 }
@@ -81,7 +82,7 @@ func create(conn *amqp.Connection, name string, arguments amqp.Table) error {
 		return err
 	}
 	if _, err := ch.QueueDeclare(name, true, false, false, false, arguments); err != nil {
-		return err // which has closed the channel
+		return err // the error has closed the channel
 	}
 	return ch.Close()
 }
@@ -97,7 +98,7 @@ func length(conn *amqp.Connection, name string) (n int, exists bool, err error) 
 		return 0, false, nil
 	}
 	if err != nil {
-		return 0, false, err // which has closed the channel
+		return 0, false, err // the error has closed the channel
 	}
 	return state.Messages, true, ch.Close()
 }

@@ -110,7 +110,7 @@ func (r *Rabbit) Ping(ctx context.Context) error {
 		return err
 	}
 	answer := make(chan error, 1)
-	r.running.Go(func() { // it ends with the connection at the latest
+	r.running.Go(func() { // the goroutine ends with the connection at the latest
 		ch, err := conn.Channel()
 		if err == nil {
 			err = ch.Close()
@@ -138,7 +138,8 @@ func (r *Rabbit) Publish(ctx context.Context, topic string, e *event.Event) erro
 
 // destination returns where an event of topic is published.
 func (r *Rabbit) destination(topic string, e *event.Event) destination {
-	if name := broker.Retried(topic, e); name != "" { // not to the exchange, whose other queues have had the event
+	// A retried event goes straight to its queue, because the other queues of the exchange have had it.
+	if name := broker.Retried(topic, e); name != "" {
 		return destination{key: name}
 	}
 	if to, ok := r.settings.PublishTo[topic]; ok {
@@ -156,7 +157,7 @@ func (r *Rabbit) destination(topic string, e *event.Event) destination {
 
 // checkNames validates the values of --read-from and --publish-to.
 func checkNames(s *broker.Settings) error {
-	const longest = 255 // of a name in AMQP
+	const longest = 255 // the longest name in AMQP, in bytes
 	for topic, name := range s.ReadFrom {
 		if len(name) > longest {
 			return fmt.Errorf("--read-from %s: the name of a queue has at most %d bytes", topic, longest)

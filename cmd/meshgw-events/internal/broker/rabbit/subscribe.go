@@ -49,7 +49,7 @@ func (r *Rabbit) Subscribe(ctx context.Context, s *broker.Subscription) error {
 			return err
 		}
 		c := &consumer{Rabbit: r, conn: conn, subscription: s, origin: r.settings.ReadFrom[s.Topic], jobs: inorder.New()}
-		defer c.watching.Wait() // it may wait for an answer until the connection ends
+		defer c.watching.Wait() // a watcher may wait for an answer until the connection ends
 		defer hangUp(conn)
 		if err := c.prepare(ctx); err != nil {
 			return err
@@ -88,7 +88,8 @@ func (c *consumer) prepare(ctx context.Context) error {
 	check, cancel := context.WithTimeout(ctx, checkWait)
 	defer cancel()
 	err := c.checkPolicies(check)
-	if err != nil && !errors.Is(err, broker.ErrUnsafe) && check.Err() != nil && ctx.Err() == nil {
+	hasTimedOut := check.Err() != nil && ctx.Err() == nil
+	if err != nil && !errors.Is(err, broker.ErrUnsafe) && hasTimedOut {
 		c.settings.WarnOnce("policies are not checked", "the queues "+topic+".*", "the broker did not take the test message in time")
 		return nil
 	}
@@ -126,7 +127,7 @@ func (c *consumer) checkPolicies(ctx context.Context) error {
 func (c *consumer) run(ctx context.Context) error {
 	s := c.subscription
 	closed := c.conn.NotifyClose(make(chan *amqp.Error, 1))
-	defer c.jobs.Wait() // before the connection goes, which their acknowledgements need
+	defer c.jobs.Wait() // the jobs need the connection for their acknowledgements
 	defer c.reading.Wait()
 	defer s.SetRunning(false)
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -160,7 +161,8 @@ func (c *consumer) consume(name string, keyed bool) (<-chan amqp.Delivery, error
 	held := c.subscription.Held
 	arguments := amqp.Table(nil)
 	if keyed {
-		held, arguments = held/broker.Partitions, amqp.Table{"x-priority": c.priority(name)}
+		held /= broker.Partitions
+		arguments = amqp.Table{"x-priority": c.priority(name)}
 	}
 	if err := ch.Qos(held, 0, false); err != nil {
 		return nil, err
@@ -199,11 +201,12 @@ func (c *consumer) deliver(ctx context.Context, name string, d *amqp.Delivery) {
 	c.jobs.Add(e.Key, func() {
 		// A returned message is nearer to the queue's delivery limit. Without a key it has no place in the order to keep, so
 		// a copy can replace it. The copy is delivered when it arrives.
-		if returned && e.Key == "" && ctx.Err() == nil && c.renew(ctx, name, d) == nil {
+		mayRenew := returned && e.Key == "" && ctx.Err() == nil
+		if mayRenew && c.renew(ctx, name, d) == nil {
 			return
 		}
 		if c.subscription.Deliver(ctx, e) == nil {
-			_ = d.Ack(false) // if it is lost, the event comes again
+			_ = d.Ack(false) // if the acknowledgement is lost, the event comes again
 		}
 	})
 }
