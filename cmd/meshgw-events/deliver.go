@@ -45,7 +45,10 @@ func (t *targets) Set(value string) error {
 	}
 	for _, other := range *t {
 		if other.topic == topic {
-			return fmt.Errorf("topic %s is given twice; with Kafka, a replica with a different --group also gets all its events", topic)
+			return fmt.Errorf(
+				"topic %s is given twice; with Kafka, a replica with a different --group also gets all its events",
+				topic,
+			)
 		}
 	}
 	*t = append(*t, target{topic, to})
@@ -53,7 +56,13 @@ func (t *targets) Set(value string) error {
 }
 
 // subscribe delivers the events of all --deliver until ctx ends. It calls refuse if a subscription refuses to start.
-func (s *settings) subscribe(ctx context.Context, refuse func(error), b broker.Broker, running *sync.WaitGroup, log *slog.Logger) []metrics.Topic {
+func (s *settings) subscribe(
+	ctx context.Context,
+	refuse func(error),
+	b broker.Broker,
+	running *sync.WaitGroup,
+	log *slog.Logger,
+) []metrics.Topic {
 	var all []metrics.Topic
 	for _, t := range s.deliver {
 		d := deliver.New(deliver.Settings{
@@ -66,7 +75,13 @@ func (s *settings) subscribe(ctx context.Context, refuse func(error), b broker.B
 			Broker:      b,
 			Log:         log,
 		})
-		subscription := &broker.Subscription{Topic: t.topic, Group: s.group, Held: d.Held(), Deliver: d.Deliver, Wait: s.timeout}
+		subscription := &broker.Subscription{
+			Topic:   t.topic,
+			Group:   s.group,
+			Held:    d.Held(),
+			Deliver: d.Deliver,
+			Wait:    s.timeout,
+		}
 		all = append(all, metrics.Topic{Deliverer: d, Subscription: subscription})
 		running.Go(func() {
 			defer d.Close()

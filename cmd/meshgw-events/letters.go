@@ -53,10 +53,16 @@ func lettersCommand() *cobra.Command {
 			},
 		}
 	}
-	return cli.Group(letters,
-		action("show TOPIC [ID]...", "List the dead letters of a topic, or print those with the given IDs", "show orders"),
+	return cli.Group(
+		letters,
+		action(
+			"show TOPIC [ID]...",
+			"List the dead letters of a topic, or print those with the given IDs",
+			"show orders",
+		),
 		action("retry TOPIC ID...|--all", "Publish dead letters to their topic again", "retry orders --all"),
-		action("drop TOPIC ID...|--all", "Delete dead letters", "drop orders --all"))
+		action("drop TOPIC ID...|--all", "Delete dead letters", "drop orders --all"),
+	)
 }
 
 func runLetters(ctx context.Context, b *brokerFlags, action, topic string, ids []string, out io.Writer) error {

@@ -77,17 +77,50 @@ run any number of replicas.
 func (s *settings) addFlags(flags *pflag.FlagSet) {
 	s.broker.add(flags)
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:8090", "listen `ADDRESS` for HTTP")
-	flags.StringVar(&s.access.Tokens, "tokens", "", "`FILE` with the tokens that clients may send (Authorization: Bearer TOKEN), one per line")
+	flags.StringVar(
+		&s.access.Tokens,
+		"tokens",
+		"",
+		"`FILE` with the tokens that clients may send (Authorization: Bearer TOKEN), one per line",
+	)
 	flags.StringVar(&s.access.Cert, "tls-cert", "", "`FILE` with the PEM certificate chain of the HTTP port")
 	flags.StringVar(&s.access.Key, "tls-key", "", "`FILE` with the PEM key of --tls-cert")
-	flags.StringVar(&s.access.ClientCA, "tls-client-ca", "", "`FILE` with the PEM certificates of the CAs that sign client certificates; a client can present such a certificate instead of a token")
-	flags.StringVar(&s.topics, "topics", "", "`LIST` of the topics that clients may publish to, separated by commas; default: any")
+	flags.StringVar(
+		&s.access.ClientCA,
+		"tls-client-ca",
+		"",
+		"`FILE` with the PEM certificates of the CAs that sign client certificates; a client can present such a certificate instead of a token",
+	)
+	flags.StringVar(
+		&s.topics,
+		"topics",
+		"",
+		"`LIST` of the topics that clients may publish to, separated by commas; default: any",
+	)
 	flags.IntVar(&s.maxSize, "max-size", 1<<20, "maximum body size in `BYTES`; the broker has its own limit")
 	flags.Var(&s.deliver, "deliver", "`TOPIC=URL`: post the events of a topic to a URL; may be repeated")
-	flags.Var(&s.broker.readFrom, "read-from", "`TOPIC=SOURCE`: deliver a topic's events from an existing Kafka topic, RabbitMQ QUEUE, or NATS STREAM[/FILTER]; may be repeated")
-	flags.Var(&s.broker.publishTo, "publish-to", "`TOPIC=TARGET`: publish a topic's events to an existing Kafka topic, RabbitMQ EXCHANGE[/ROUTING_KEY], or NATS subject; may be repeated")
-	flags.StringSliceVar(&s.passHeaders, "pass-header", nil, "`NAMES` of further headers to pass from clients to the broker and on to services, separated by commas; may be repeated")
-	flags.StringVar(&s.group, "group", defaultGroup, "consumer group `NAME`; replicas in the same group share the events, and with Kafka each group gets all events")
+	flags.Var(
+		&s.broker.readFrom,
+		"read-from",
+		"`TOPIC=SOURCE`: deliver a topic's events from an existing Kafka topic, RabbitMQ QUEUE, or NATS STREAM[/FILTER]; may be repeated",
+	)
+	flags.Var(
+		&s.broker.publishTo,
+		"publish-to",
+		"`TOPIC=TARGET`: publish a topic's events to an existing Kafka topic, RabbitMQ EXCHANGE[/ROUTING_KEY], or NATS subject; may be repeated",
+	)
+	flags.StringSliceVar(
+		&s.passHeaders,
+		"pass-header",
+		nil,
+		"`NAMES` of further headers to pass from clients to the broker and on to services, separated by commas; may be repeated",
+	)
+	flags.StringVar(
+		&s.group,
+		"group",
+		defaultGroup,
+		"consumer group `NAME`; replicas in the same group share the events, and with Kafka each group gets all events",
+	)
 	flags.IntVar(&s.attempts, "attempts", 8, "`NUMBER` of delivery attempts before an event becomes a dead letter")
 	flags.IntVar(&s.atOnce, "at-once", 64, "maximum `NUMBER` of concurrent deliveries per topic in this replica")
 	flags.DurationVar(&s.timeout, "timeout", 30*time.Second, "`TIME` to wait for the service's response to an event")

@@ -37,17 +37,47 @@ type brokerFlags struct {
 }
 
 func (f *brokerFlags) add(flags *pflag.FlagSet) {
-	flags.StringVar(&f.url, "broker", "", "`URL` of the broker: kafka://HOST:PORT, amqp://HOST:PORT/VHOST for RabbitMQ, or nats://HOST:PORT; several HOST:PORT are separated by commas")
+	flags.StringVar(
+		&f.url,
+		"broker",
+		"",
+		"`URL` of the broker: kafka://HOST:PORT, amqp://HOST:PORT/VHOST for RabbitMQ, or nats://HOST:PORT; several HOST:PORT are separated by commas",
+	)
 	flags.StringVar(&f.login, "broker-login", "", "`FILE` with USER:PASSWORD, or a token or credentials for NATS")
 	flags.StringVar(&f.sasl, "broker-sasl", "PLAIN", "SASL mechanism for Kafka: `PLAIN|SCRAM-SHA-256|SCRAM-SHA-512`")
 	flags.BoolVar(&f.tls, "broker-tls", false, "connect to the broker over TLS")
-	flags.StringVar(&f.ca, "broker-ca", "", "`FILE` with the PEM certificates of the CAs that sign the broker's certificate; default: the system's CAs")
+	flags.StringVar(
+		&f.ca,
+		"broker-ca",
+		"",
+		"`FILE` with the PEM certificates of the CAs that sign the broker's certificate; default: the system's CAs",
+	)
 	flags.StringVar(&f.cert, "broker-cert", "", "`FILE` with a PEM client certificate for the broker")
 	flags.StringVar(&f.key, "broker-key", "", "`FILE` with the PEM key of --broker-cert")
-	flags.BoolVar(&f.allowLoss, "allow-loss", false, "run even if the broker's settings can delete events before they are delivered")
-	flags.StringVar(&f.compression, "kafka-compression", "none", "compression of Kafka records: `none|gzip|snappy|lz4|zstd`")
-	flags.StringVar(&f.nats.Domain, "nats-domain", "", "`NAME` of the JetStream domain to use, such as that of a leaf node's hub")
-	flags.Int64Var(&f.nats.MaxBytes, "nats-max-bytes", 0, "size limit in `BYTES` of new NATS streams; default: no limit, unless the account requires one")
+	flags.BoolVar(
+		&f.allowLoss,
+		"allow-loss",
+		false,
+		"run even if the broker's settings can delete events before they are delivered",
+	)
+	flags.StringVar(
+		&f.compression,
+		"kafka-compression",
+		"none",
+		"compression of Kafka records: `none|gzip|snappy|lz4|zstd`",
+	)
+	flags.StringVar(
+		&f.nats.Domain,
+		"nats-domain",
+		"",
+		"`NAME` of the JetStream domain to use, such as that of a leaf node's hub",
+	)
+	flags.Int64Var(
+		&f.nats.MaxBytes,
+		"nats-max-bytes",
+		0,
+		"size limit in `BYTES` of new NATS streams; default: no limit, unless the account requires one",
+	)
 }
 
 // open returns the broker. That it is away is no error.
@@ -69,16 +99,27 @@ func (f *brokerFlags) open(log *slog.Logger) (broker.Broker, error) {
 	case f.nats.MaxBytes < 0:
 		return nil, errors.New("--nats-max-bytes: must not be negative")
 	}
-	s := &broker.Settings{LoginFile: f.login, Mechanism: f.sasl, Log: log, ReadFrom: f.readFrom, PublishTo: f.publishTo, AllowLoss: f.allowLoss}
+	s := &broker.Settings{
+		LoginFile: f.login,
+		Mechanism: f.sasl,
+		Log:       log,
+		ReadFrom:  f.readFrom,
+		PublishTo: f.publishTo,
+		AllowLoss: f.allowLoss,
+	}
 	if i := strings.LastIndex(rest, "@"); i >= 0 {
 		login, err := url.Parse("login://" + rest[:i] + "@host")
 		if err != nil {
-			return nil, errors.New("--broker: the login before @ must be USER:PASSWORD, with special characters percent-encoded as %XX")
+			return nil, errors.New(
+				"--broker: the login before @ must be USER:PASSWORD, with special characters percent-encoded as %XX",
+			)
 		}
 		s.User = login.User.Username()
 		s.Password, _ = login.User.Password()
 		rest = rest[i+1:]
-		log.Warn("other users of this machine can read the login in the command line; --broker-login takes it from a file")
+		log.Warn(
+			"other users of this machine can read the login in the command line; --broker-login takes it from a file",
+		)
 	}
 	hosts, path, _ := strings.Cut(rest, "/")
 	if path != "" && !strings.HasPrefix(scheme, "amqp") {

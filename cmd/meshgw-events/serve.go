@@ -60,7 +60,15 @@ func serve(ctx context.Context, s *settings, log *slog.Logger) error {
 	watch.Check(ctx)
 	running.Go(func() { watch.Run(ctx) })
 
-	handler := &publish.Handler{Broker: b, Watch: watch, Timeout: publishTimeout, MaxSize: s.maxSize, MaxBytes: max(maxWaiting, int64(2*s.maxSize)), Topics: topics, PassHeaders: s.passHeaders}
+	handler := &publish.Handler{
+		Broker:      b,
+		Watch:       watch,
+		Timeout:     publishTimeout,
+		MaxSize:     s.maxSize,
+		MaxBytes:    max(maxWaiting, int64(2*s.maxSize)),
+		Topics:      topics,
+		PassHeaders: s.passHeaders,
+	}
 	delivered := s.subscribe(ctx, cancel, b, &running, log)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(&metrics.Collector{
@@ -71,7 +79,13 @@ func serve(ctx context.Context, s *settings, log *slog.Logger) error {
 		Topics:    delivered,
 	})
 	exporter := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
-	mux := &mux{guard: guard, watch: watch, topics: delivered, publish: handler.Serve, metrics: fasthttpadaptor.NewFastHTTPHandler(exporter)}
+	mux := &mux{
+		guard:   guard,
+		watch:   watch,
+		topics:  delivered,
+		publish: handler.Serve,
+		metrics: fasthttpadaptor.NewFastHTTPHandler(exporter),
+	}
 
 	server := &fasthttp.Server{
 		Handler:                      mux.serve,

@@ -49,7 +49,10 @@ func (s *settings) checkTopology() error {
 		_, elsewhere := s.broker.publishTo[t.topic]
 		_, read := s.broker.readFrom[t.topic]
 		if elsewhere && !read && !strings.HasPrefix(s.broker.url, "kafka") {
-			return fmt.Errorf("--deliver: topic %s has --publish-to, so it needs --read-from with the queue or stream that gets its events", t.topic)
+			return fmt.Errorf(
+				"--deliver: topic %s has --publish-to, so it needs --read-from with the queue or stream that gets its events",
+				t.topic,
+			)
 		}
 	}
 	for topic := range s.broker.readFrom {

@@ -118,7 +118,11 @@ func (s *Settings) Login() (user, password string, err error) {
 		return "", "", fmt.Errorf("%s: is not one line of USER:PASSWORD", s.LoginFile)
 	}
 	if strings.TrimSpace(user) != user || strings.TrimSpace(password) != password {
-		s.WarnOnce("the user or the password begins or ends with a space", "file "+s.LoginFile, "the space is sent to the broker as part of the login")
+		s.WarnOnce(
+			"the user or the password begins or ends with a space",
+			"file "+s.LoginFile,
+			"the space is sent to the broker as part of the login",
+		)
 	}
 	return user, password, nil
 }

@@ -34,7 +34,12 @@ func (s *Settings) Weigh(object string, risks []Risk) error {
 	for _, risk := range risks {
 		s.WarnOnce("a setting of the broker can delete events before they are delivered", object, risk.Setting)
 		if risk.Severe && !s.AllowLoss && err == nil {
-			err = fmt.Errorf("%w: %s: %s; change that setting, or accept it with --allow-loss", ErrUnsafe, object, risk.Setting)
+			err = fmt.Errorf(
+				"%w: %s: %s; change that setting, or accept it with --allow-loss",
+				ErrUnsafe,
+				object,
+				risk.Setting,
+			)
 		}
 	}
 	return err

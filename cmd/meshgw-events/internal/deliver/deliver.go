@@ -64,7 +64,11 @@ func New(s Settings) *Deliverer {
 		breaker:    newBreaker(),
 		retries:    &retries{limit: s.Attempts, crowd: s.Held() / 2, recheck: make(chan struct{}, 1)},
 		client: &http.Client{
-			Transport: &http.Transport{MaxIdleConnsPerHost: s.AtOnce, IdleConnTimeout: 15 * time.Second, TLSHandshakeTimeout: 10 * time.Second},
+			Transport: &http.Transport{
+				MaxIdleConnsPerHost: s.AtOnce,
+				IdleConnTimeout:     15 * time.Second,
+				TLSHandshakeTimeout: 10 * time.Second,
+			},
 			// Following a redirect would turn the request into a GET.
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},

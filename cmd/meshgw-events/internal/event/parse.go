@@ -143,7 +143,11 @@ func (e *Event) decode(maxSize int) ([]byte, error) {
 		return e.Data, nil
 	case "gzip", "x-gzip":
 	default:
-		return nil, fmt.Errorf("%w: Content-Encoding %q; a structured event or batch can only be compressed with gzip", ErrType, e.Encoding)
+		return nil, fmt.Errorf(
+			"%w: Content-Encoding %q; a structured event or batch can only be compressed with gzip",
+			ErrType,
+			e.Encoding,
+		)
 	}
 	r, err := gzip.NewReader(bytes.NewReader(e.Data))
 	if err != nil {

@@ -43,13 +43,36 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	const counter, gauge = prometheus.CounterValue, prometheus.GaugeValue
 	send(gauge, "broker_up", "1 if the broker answers", oneIf(c.Watch.Up()))
 	send(counter, "published_total", "events that the broker has acknowledged", float64(c.Publisher.Published.Load()))
-	send(counter, "unpublished_total", "events that clients have to send again, because the broker was unavailable or overloaded", float64(c.Publisher.Unpublished.Load()))
+	send(
+		counter,
+		"unpublished_total",
+		"events that clients have to send again, because the broker was unavailable or overloaded",
+		float64(c.Publisher.Unpublished.Load()),
+	)
 	ctx, cancel := context.WithTimeout(context.Background(), askWait)
 	defer cancel()
 	for _, d := range c.Topics {
-		send(gauge, "subscription_up", "1 while this replica receives the events of the topic from the broker", oneIf(d.Subscription.Running()), d.Topic)
-		send(counter, "delivered_total", "events that the service has accepted", float64(d.Stats.Delivered.Load()), d.Topic)
-		send(counter, "failed_attempts_total", "deliveries that were tried again or became dead letters", float64(d.Stats.Failures.Load()), d.Topic)
+		send(
+			gauge,
+			"subscription_up",
+			"1 while this replica receives the events of the topic from the broker",
+			oneIf(d.Subscription.Running()),
+			d.Topic,
+		)
+		send(
+			counter,
+			"delivered_total",
+			"events that the service has accepted",
+			float64(d.Stats.Delivered.Load()),
+			d.Topic,
+		)
+		send(
+			counter,
+			"failed_attempts_total",
+			"deliveries that were tried again or became dead letters",
+			float64(d.Stats.Failures.Load()),
+			d.Topic,
+		)
 		send(counter, "dead_letters_total", "events that became dead letters", float64(d.Stats.Dead.Load()), d.Topic)
 		send(gauge, "paused", "1 while the service is unavailable or has asked for a pause", oneIf(d.Paused()), d.Topic)
 		age := 0.0
@@ -61,10 +84,22 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 			continue
 		}
 		if n, err := c.Broker.Backlog(ctx, d.Topic, c.Group); err == nil {
-			send(gauge, "waiting", "events that are waiting for delivery; all replicas report the same number", float64(n), d.Topic)
+			send(
+				gauge,
+				"waiting",
+				"events that are waiting for delivery; all replicas report the same number",
+				float64(n),
+				d.Topic,
+			)
 		}
 		if n, err := c.Broker.Backlog(ctx, broker.DeadTopic(d.Topic), broker.LettersGroup); err == nil {
-			send(gauge, "dead_letters", "dead letters that have not been retried or dropped; all replicas report the same number", float64(n), d.Topic)
+			send(
+				gauge,
+				"dead_letters",
+				"dead letters that have not been retried or dropped; all replicas report the same number",
+				float64(n),
+				d.Topic,
+			)
 		}
 	}
 }

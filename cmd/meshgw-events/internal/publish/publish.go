@@ -154,7 +154,10 @@ func CheckTopic(topic string) error {
 	hasWrongLength := topic == "" || len(topic) > 200
 	hasStrayDot := strings.Trim(topic, ".") != topic || strings.Contains(topic, "..")
 	if hasWrongLength || hasStrayDot || strings.ContainsFunc(topic, odd) {
-		return fmt.Errorf("%q can't be a topic: it needs 1 to 200 letters, digits, underscores, hyphens, and dots between them", topic)
+		return fmt.Errorf(
+			"%q can't be a topic: it needs 1 to 200 letters, digits, underscores, hyphens, and dots between them",
+			topic,
+		)
 	}
 	return nil
 }

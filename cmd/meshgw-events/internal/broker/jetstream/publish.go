@@ -76,7 +76,12 @@ func (j *JetStream) existingSubject(topic string, e *event.Event) (string, error
 	if _, filter, _ := strings.Cut(from, "/"); validSubject(filter, false) {
 		return filter, nil
 	}
-	return "", fmt.Errorf("%w: topic %s is read from %s; name the subject for its events with --publish-to", broker.ErrNoTopic, topic, from)
+	return "", fmt.Errorf(
+		"%w: topic %s is read from %s; name the subject for its events with --publish-to",
+		broker.ErrNoTopic,
+		topic,
+		from,
+	)
 }
 
 // repeatID returns the ID by which the server drops a repeated event for two minutes. An event's id is unique only within

@@ -63,7 +63,13 @@ func (j *JetStream) declare(ctx context.Context, topic string) (jetstream.Stream
 			return stream, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: stream %s exists and doesn't have the subjects %s.*; %s", broker.ErrUnfit, name, topic, hint)
+	return nil, fmt.Errorf(
+		"%w: stream %s exists and doesn't have the subjects %s.*; %s",
+		broker.ErrUnfit,
+		name,
+		topic,
+		hint,
+	)
 }
 
 // create makes a stream with as many replicas as the servers allow, up to three. Only trying shows how many that is: a

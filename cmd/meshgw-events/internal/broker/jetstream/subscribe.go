@@ -132,7 +132,12 @@ func (r *reader) open(ctx context.Context, name, filter string) (jetstream.Strea
 	// A stream that copies or transforms messages can store any subject.
 	copies := c.Mirror != nil || len(c.Sources) > 0 || c.SubjectTransform != nil
 	if filter != "" && !copies && !slices.ContainsFunc(c.Subjects, func(s string) bool { return overlap(s, filter) }) {
-		return nil, fmt.Errorf("the filter %s matches none of the subjects of stream %s: %s", filter, name, strings.Join(c.Subjects, ", "))
+		return nil, fmt.Errorf(
+			"the filter %s matches none of the subjects of stream %s: %s",
+			filter,
+			name,
+			strings.Join(c.Subjects, ", "),
+		)
 	}
 	return stream, nil
 }
@@ -145,7 +150,11 @@ func (r *reader) prepareLetters(ctx context.Context) {
 		err = r.weigh(stream)
 	}
 	if err != nil && ctx.Err() == nil {
-		r.settings.WarnOnce("dead letters can't be stored, so a failing event will hold up others", "stream "+streamName(dead), err.Error())
+		r.settings.WarnOnce(
+			"dead letters can't be stored, so a failing event will hold up others",
+			"stream "+streamName(dead),
+			err.Error(),
+		)
 	}
 }
 
@@ -167,7 +176,11 @@ func (r *reader) consumer(ctx context.Context, stream jetstream.Stream, p part) 
 		case hasCode(err, tooManyPending) && config.MaxAckPending > 1: // the account or the stream has a limit
 			config.MaxAckPending /= 2
 		case hasCode(err, notUnique):
-			return nil, fmt.Errorf("the stream is a work queue, and a consumer outside --group %s already reads these messages: %w", r.subscription.Group, err)
+			return nil, fmt.Errorf(
+				"the stream is a work queue, and a consumer outside --group %s already reads these messages: %w",
+				r.subscription.Group,
+				err,
+			)
 		default:
 			return consumer, err
 		}
@@ -208,7 +221,11 @@ func (r *reader) read(ctx context.Context, consumer jetstream.Consumer, p part) 
 	if p.serial {
 		pulled = 1
 	}
-	messages, err := consumer.Messages(jetstream.PullMaxMessages(pulled), jetstream.PullExpiry(10*time.Second), jetstream.PullHeartbeat(2*time.Second))
+	messages, err := consumer.Messages(
+		jetstream.PullMaxMessages(pulled),
+		jetstream.PullExpiry(10*time.Second),
+		jetstream.PullHeartbeat(2*time.Second),
+	)
 	if err != nil {
 		return err
 	}

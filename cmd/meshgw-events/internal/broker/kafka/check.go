@@ -37,7 +37,11 @@ func (k *Kafka) check(ctx context.Context, topic string) error {
 		if _, err := k.topicID(ctx, topic); err != nil {
 			return explain(err)
 		}
-		k.settings.WarnOnce("the settings of a topic are not checked", "topic "+topic, "the login lacks the DescribeConfigs permission")
+		k.settings.WarnOnce(
+			"the settings of a topic are not checked",
+			"topic "+topic,
+			"the login lacks the DescribeConfigs permission",
+		)
 	}
 	return nil
 }

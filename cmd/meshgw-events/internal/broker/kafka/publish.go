@@ -59,7 +59,9 @@ func explain(err error) error {
 		return broker.ErrTooLarge
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.InvalidTopicException):
 		return broker.ErrNoTopic
-	case errors.Is(err, kerr.InvalidRecord), errors.Is(err, kerr.PolicyViolation), errors.Is(err, kerr.UnsupportedCompressionType):
+	case errors.Is(err, kerr.InvalidRecord),
+		errors.Is(err, kerr.PolicyViolation),
+		errors.Is(err, kerr.UnsupportedCompressionType):
 		return fmt.Errorf("%w: %w", broker.ErrRejected, err)
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return broker.ErrDenied

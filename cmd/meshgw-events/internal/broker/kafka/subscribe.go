@@ -52,7 +52,11 @@ func (k *Kafka) subscribe(ctx context.Context, s *broker.Subscription) error {
 	_ = k.check(ctx, topic) // check logs the risks; reading the topic adds nothing to them
 	dead := broker.DeadTopic(s.Topic)
 	if err := k.check(ctx, dead); err != nil {
-		k.settings.WarnOnce("dead letters can't be stored, so a failing event will hold up its partition", "topic "+dead, err.Error())
+		k.settings.WarnOnce(
+			"dead letters can't be stored, so a failing event will hold up its partition",
+			"topic "+dead,
+			err.Error(),
+		)
 	}
 	m := &member{kafka: k, subscription: s, topic: topic, window: newWindow(topic, s.Held), jobs: inorder.New()}
 	if err := m.join(); err != nil {

@@ -97,7 +97,11 @@ func (p *expiryProbe) begin(ctx context.Context, conn *amqp.Connection) error {
 		return err
 	}
 	defer func() { _ = ch.Close() }()
-	arguments := amqp.Table{"x-queue-type": "classic", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": p.queue + "-none"}
+	arguments := amqp.Table{
+		"x-queue-type":              "classic",
+		"x-dead-letter-exchange":    "",
+		"x-dead-letter-routing-key": p.queue + "-none",
+	}
 	if !p.message {
 		arguments["x-message-ttl"] = int64(0) // so that the queue stays empty
 	}

@@ -50,7 +50,11 @@ func message(e *event.Event) amqp.Publishing {
 
 // properties returns the properties of a message that services get, by the names of their headers.
 func properties(correlationID, replyTo, kind *string) map[string]*string {
-	return map[string]*string{event.CorrelationHeader: correlationID, event.ReplyToHeader: replyTo, event.TypeHeader: kind}
+	return map[string]*string{
+		event.CorrelationHeader: correlationID,
+		event.ReplyToHeader:     replyTo,
+		event.TypeHeader:        kind,
+	}
 }
 
 // property returns value if a property has room for it. Otherwise it stores value as a header.
@@ -103,7 +107,12 @@ func fitsFrame(m *amqp.Publishing, frameSize int) bool {
 
 // received reads a message as an event of topic. If the message is from an existing queue, origin is that queue's name.
 func received(topic, origin string, d *amqp.Delivery) *event.Event {
-	e := &event.Event{ContentType: d.ContentType, Encoding: contentCoding(d.ContentEncoding), Data: d.Body, Published: d.Timestamp}
+	e := &event.Event{
+		ContentType: d.ContentType,
+		Encoding:    contentCoding(d.ContentEncoding),
+		Data:        d.Body,
+		Published:   d.Timestamp,
+	}
 	routingKey := d.RoutingKey
 	for name, value := range d.Headers {
 		if name == routingKeyHeader {

@@ -47,11 +47,17 @@ func (r *Rabbit) checkDeliveryLimit(ctx context.Context, conn *amqp.Connection, 
 	case err != nil:
 		return err
 	case name != "" && limit >= 0:
-		setting := fmt.Sprintf("a policy with delivery-limit=%d deletes events that were held during more restarts than that", limit)
+		setting := fmt.Sprintf(
+			"a policy with delivery-limit=%d deletes events that were held during more restarts than that",
+			limit,
+		)
 		return r.settings.Weigh("queue "+name, []broker.Risk{{Setting: setting, Severe: true}})
 	case name != "": // other policies can't be detected
-		r.settings.WarnOnce("a queue is not protected against policies", "queue "+name,
-			"a max-length or message-ttl policy would delete its events; to avoid that, delete "+object+" while they are empty, and they are created again")
+		r.settings.WarnOnce(
+			"a queue is not protected against policies",
+			"queue "+name,
+			"a max-length or message-ttl policy would delete its events; to avoid that, delete "+object+" while they are empty, and they are created again",
+		)
 	case limit >= 0:
 		const format = "with delivery-limit=%d, an event with a key becomes a dead letter if it is held during more restarts than that"
 		r.settings.WarnOnce("a policy sets a delivery limit", object, fmt.Sprintf(format, limit))
@@ -155,7 +161,12 @@ func (r *Rabbit) deliveryLimit(ctx context.Context, conn *amqp.Connection, topic
 
 // next waits for the test message to be delivered, or to be gone. A slow broker is not mistaken for a deleted message,
 // because a marker that is published later and arrives first proves the deletion.
-func next(ctx context.Context, ch *channel, name string, messages <-chan amqp.Delivery) (d amqp.Delivery, gone bool, err error) {
+func next(
+	ctx context.Context,
+	ch *channel,
+	name string,
+	messages <-chan amqp.Delivery,
+) (d amqp.Delivery, gone bool, err error) {
 	const marker = "marker"
 	for marked := false; ; {
 		select {

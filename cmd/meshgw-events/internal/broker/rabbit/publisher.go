@@ -92,7 +92,11 @@ func (p *publisher) publish(ctx context.Context, to destination, m amqp.Publishi
 		return broker.Classify(err)
 	}
 	if !fitsFrame(&m, conn.Config.FrameSize) { // the broker would close the connection, which all clients share
-		return fmt.Errorf("%w: its key and attributes exceed the frame_max of %d bytes", broker.ErrTooLarge, conn.Config.FrameSize)
+		return fmt.Errorf(
+			"%w: its key and attributes exceed the frame_max of %d bytes",
+			broker.ErrTooLarge,
+			conn.Config.FrameSize,
+		)
 	}
 	ch, err := p.take(conn, to.own)
 	if err != nil {

@@ -165,7 +165,11 @@ func checkNames(s *broker.Settings) error {
 	}
 	for topic, to := range s.PublishTo {
 		if exchange, key, _ := strings.Cut(to, "/"); len(exchange) > longest || len(key) > longest {
-			return fmt.Errorf("--publish-to %s: an exchange and a routing key have at most %d bytes each", topic, longest)
+			return fmt.Errorf(
+				"--publish-to %s: an exchange and a routing key have at most %d bytes each",
+				topic,
+				longest,
+			)
 		}
 	}
 	return nil

@@ -48,7 +48,13 @@ func (r *Rabbit) Subscribe(ctx context.Context, s *broker.Subscription) error {
 		if err != nil {
 			return err
 		}
-		c := &consumer{Rabbit: r, conn: conn, subscription: s, origin: r.settings.ReadFrom[s.Topic], jobs: inorder.New()}
+		c := &consumer{
+			Rabbit:       r,
+			conn:         conn,
+			subscription: s,
+			origin:       r.settings.ReadFrom[s.Topic],
+			jobs:         inorder.New(),
+		}
 		defer c.watching.Wait() // a watcher may wait for an answer until the connection ends
 		defer hangUp(conn)
 		if err := c.prepare(ctx); err != nil {
@@ -74,7 +80,11 @@ func (c *consumer) prepare(ctx context.Context) error {
 	topic := c.subscription.Topic
 	dead := deadQueue(topic)
 	if err := declare(c.conn, dead); hasCode(err, amqp.AccessRefused) || hasCode(err, amqp.PreconditionFailed) {
-		c.settings.WarnOnce("dead letters can't be stored, so a failing event will hold up others", "queue "+dead.String(), err.Error())
+		c.settings.WarnOnce(
+			"dead letters can't be stored, so a failing event will hold up others",
+			"queue "+dead.String(),
+			err.Error(),
+		)
 	} else if err != nil {
 		return fmt.Errorf("declare queue %s: %w", dead, err)
 	}
@@ -90,7 +100,11 @@ func (c *consumer) prepare(ctx context.Context) error {
 	err := c.checkPolicies(check)
 	hasTimedOut := check.Err() != nil && ctx.Err() == nil
 	if err != nil && !errors.Is(err, broker.ErrUnsafe) && hasTimedOut {
-		c.settings.WarnOnce("policies are not checked", "the queues "+topic+".*", "the broker did not take the test message in time")
+		c.settings.WarnOnce(
+			"policies are not checked",
+			"the queues "+topic+".*",
+			"the broker did not take the test message in time",
+		)
 		return nil
 	}
 	return err
@@ -191,12 +205,18 @@ func (c *consumer) deliver(ctx context.Context, name string, d *amqp.Delivery) {
 	count, counted := d.Headers[countHeader]
 	returned := counted && text(count) != "0"
 	if returned && e.Key != "" && c.origin != "" {
-		c.settings.WarnOnce("an event with a key was returned to a quorum queue", "queue "+name,
-			"if the queue has a delivery limit and no dead-letter exchange, such events are lost after too many restarts")
+		c.settings.WarnOnce(
+			"an event with a key was returned to a quorum queue",
+			"queue "+name,
+			"if the queue has a delivery limit and no dead-letter exchange, such events are lost after too many restarts",
+		)
 	}
 	if _, stream := d.Headers[offsetHeader]; stream {
-		c.settings.WarnOnce("the queue is a stream, whose earlier messages are not delivered", "queue "+name,
-			"every replica gets each message, but only while it runs; bind a quorum queue to the exchange and read that queue instead")
+		c.settings.WarnOnce(
+			"the queue is a stream, whose earlier messages are not delivered",
+			"queue "+name,
+			"every replica gets each message, but only while it runs; bind a quorum queue to the exchange and read that queue instead",
+		)
 	}
 	c.jobs.Add(e.Key, func() {
 		// A returned message is nearer to the queue's delivery limit. Without a key it has no place in the order to keep, so
