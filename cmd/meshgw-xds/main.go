@@ -36,7 +36,9 @@ directly, so the authentication and rate limits of routes do not apply to them.
 			if err := s.complete(); err != nil {
 				return cli.Usage(err)
 			}
-			zerolog.TimestampFieldName, zerolog.MessageFieldName = "time", "msg" // as in the log of nodes
+			// The log of nodes uses the same names.
+			zerolog.TimestampFieldName = "time"
+			zerolog.MessageFieldName = "msg"
 			return s.run(cmd.Context(), zerolog.New(cmd.ErrOrStderr()).With().Timestamp().Logger())
 		},
 	}

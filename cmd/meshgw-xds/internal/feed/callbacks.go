@@ -21,9 +21,18 @@ type metrics struct {
 
 func newMetrics(registry prometheus.Registerer) *metrics {
 	m := &metrics{
-		clients: prometheus.NewGauge(prometheus.GaugeOpts{Name: "meshgw_xds_clients", Help: "Clients that are connected."}),
-		refused: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "meshgw_xds_refused_total", Help: "xDS responses that a client has rejected, by type. The log has the reasons."}, []string{"type"}),
-		unknown: prometheus.NewCounter(prometheus.CounterOpts{Name: "meshgw_xds_unknown_names_total", Help: "Names that clients have asked for, but that match no upstream or host."}),
+		clients: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "meshgw_xds_clients",
+			Help: "Clients that are connected.",
+		}),
+		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "meshgw_xds_refused_total",
+			Help: "xDS responses that a client has rejected, by type. The log has the reasons.",
+		}, []string{"type"}),
+		unknown: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "meshgw_xds_unknown_names_total",
+			Help: "Names that clients have asked for, but that match no upstream or host.",
+		}),
 	}
 	registry.MustRegister(m.clients, m.refused, m.unknown)
 	return m

@@ -62,7 +62,8 @@ func (f *Feed) forgetUnused() {
 // endpoints gets what the node's region gets.
 func (f *Feed) home(named string) string {
 	for _, u := range f.mesh.Upstreams {
-		if named != "" && slices.ContainsFunc(u.Endpoints, func(e translate.Endpoint) bool { return e.Region == named }) {
+		isThere := func(e translate.Endpoint) bool { return e.Region == named }
+		if named != "" && slices.ContainsFunc(u.Endpoints, isThere) {
 			return named
 		}
 	}

@@ -16,9 +16,12 @@ import (
 )
 
 const (
-	maxNames   = 10_000 // names that a region's clients may subscribe to at once; further names wait until there is room
-	maxRegions = 256    // regions that clients may name; clients of further regions without endpoints share the resources of the node's region
-	maxName    = 300    // in bytes; longer than any host with a port
+	// maxNames is how many names a region's clients may subscribe to at once. Further names wait until there is room.
+	maxNames = 10_000
+	// maxRegions is how many regions clients may name. Clients of further regions without endpoints share the resources
+	// of the node's region.
+	maxRegions = 256
+	maxName    = 300 // in bytes; longer than any host with a port
 
 	// keepName is how long a name is kept while no client watches it. A client has no watch between a response and its next
 	// request.
@@ -113,7 +116,8 @@ func (r *region) put(typ string, changed resources, gone []string) {
 		delete(r.content[typ], name)
 	}
 	if err := r.caches[typ].UpdateResources(changed, gone); err != nil {
-		r.log.Error().Err(err).Str("type", typ).Msg("could not send an update to clients") // a resource could not be encoded
+		// A resource could not be encoded.
+		r.log.Error().Err(err).Str("type", typ).Msg("could not send an update to clients")
 	}
 }
 

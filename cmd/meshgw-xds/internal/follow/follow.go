@@ -22,7 +22,7 @@ import (
 
 const (
 	interval = time.Second     // between two polls
-	timeout  = 5 * time.Second // for one poll
+	timeout  = 5 * time.Second // the limit for one poll
 )
 
 // Follower polls a node.
@@ -96,7 +96,7 @@ func (f *Follower) ask(ctx context.Context) (News, error) {
 	if err != nil {
 		return News{}, err
 	}
-	if status.Node.State == api.StateStarting { // it may have no routes yet
+	if status.Node.State == api.StateStarting { // the node may have no routes yet
 		return News{}, fmt.Errorf("node %s is starting", status.Node.Name)
 	}
 	if f.table == nil || status.Routes.Digest != f.digest {

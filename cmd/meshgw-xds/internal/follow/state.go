@@ -44,7 +44,8 @@ func (f *Follower) mesh(status *api.Status) *translate.Mesh {
 // endpoint.
 func (f *Follower) places(e *api.Endpoint) (all []translate.Endpoint) {
 	at, err := url.Parse(e.URL)
-	if err != nil || at.Path != "" || (at.Scheme != "http" && at.Scheme != "https") {
+	isHTTP := err == nil && (at.Scheme == "http" || at.Scheme == "https")
+	if !isHTTP || at.Path != "" {
 		return nil
 	}
 	port, _ := strconv.Atoi(at.Port())
@@ -73,7 +74,9 @@ func (f *Follower) places(e *api.Endpoint) (all []translate.Endpoint) {
 
 // noteLeftOut logs the upstreams and endpoints that clients can't call with this table.
 func (f *Follower) noteLeftOut(status *api.Status) {
-	if missing := slices.DeleteFunc(slices.Clone(f.names), func(name string) bool { return f.table.Service(name) != nil }); len(missing) > 0 {
+	exists := func(name string) bool { return f.table.Service(name) != nil }
+	missing := slices.DeleteFunc(slices.Clone(f.names), exists)
+	if len(missing) > 0 {
 		f.log.Warn().Strs("upstreams", missing).Msg("--upstreams names upstreams that the route table does not have")
 	}
 	for i := range status.Upstreams {
@@ -110,7 +113,8 @@ func (f *Follower) noteDifferences() {
 // hostName returns the host of a URL if it has to be looked up.
 func hostName(text string) string {
 	at, err := url.Parse(text)
-	if err != nil || (at.Scheme != "http" && at.Scheme != "https") { // a service name or endpoint set that resolves to no address
+	// Such a URL is a service name or an endpoint set that resolves to no address.
+	if err != nil || (at.Scheme != "http" && at.Scheme != "https") {
 		return ""
 	}
 	if _, err := netip.ParseAddr(at.Hostname()); err == nil {
@@ -121,7 +125,8 @@ func hostName(text string) string {
 
 // same reports whether a and b produce the same resources.
 func same(a, b *translate.Mesh) bool {
-	return a.Region == b.Region && a.Table == b.Table && maps.EqualFunc(a.Upstreams, b.Upstreams, func(a, b *translate.Upstream) bool {
+	isSameUpstream := func(a, b *translate.Upstream) bool {
 		return slices.Equal(a.Order, b.Order) && slices.Equal(a.Endpoints, b.Endpoints)
-	})
+	}
+	return a.Region == b.Region && a.Table == b.Table && maps.EqualFunc(a.Upstreams, b.Upstreams, isSameUpstream)
 }

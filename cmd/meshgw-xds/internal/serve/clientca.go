@@ -56,7 +56,7 @@ func CheckClientCA(ctx context.Context, clientCA, link string) error {
 				Roots:         pool,
 				Intermediates: between,
 				KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
-				CurrentTime:   leaf.NotBefore, // it may have expired
+				CurrentTime:   leaf.NotBefore, // the certificate may have expired
 			})
 			isOfMesh = err == nil
 			return errSeen

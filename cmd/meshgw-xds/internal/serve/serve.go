@@ -40,7 +40,7 @@ func (s *Server) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		at = ln.Addr().String() // the same port again
+		at = ln.Addr().String() // later rounds open the same port
 		s.Log.Info().Str("address", at).Msg("gRPC clients are served")
 		if err := s.serve(ctx, ln); err != nil {
 			return fmt.Errorf("serve clients: %w", err)
@@ -52,8 +52,12 @@ func (s *Server) Run(ctx context.Context) error {
 // serve serves connections until ctx ends or clients should be disconnected.
 func (s *Server) serve(ctx context.Context, ln net.Listener) error {
 	options := []grpc.ServerOption{
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 10 * time.Second, PermitWithoutStream: true}),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 10 * time.Second}), // finds clients that are gone
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
+			MinTime:             10 * time.Second,
+			PermitWithoutStream: true,
+		}),
+		// These pings find clients that are gone.
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 10 * time.Second}),
 		grpc.MaxRecvMsgSize(1 << 20), // requests contain only names, never resources
 	}
 	if s.TLS != nil {

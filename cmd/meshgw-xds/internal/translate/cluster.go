@@ -29,7 +29,9 @@ func (u *Upstream) Cluster() *cluster.Cluster {
 	case routetable.RoundRobin, routetable.Random: // clients reject the policy random
 	}
 	// Without a threshold, clients fail every call beyond 1,024 concurrent calls (gRFC A32).
-	c.CircuitBreakers = &cluster.CircuitBreakers{Thresholds: []*cluster.CircuitBreakers_Thresholds{{MaxRequests: wrapperspb.UInt32(math.MaxInt32)}}}
+	c.CircuitBreakers = &cluster.CircuitBreakers{
+		Thresholds: []*cluster.CircuitBreakers_Thresholds{{MaxRequests: wrapperspb.UInt32(math.MaxInt32)}},
+	}
 	return c
 }
 
@@ -49,7 +51,10 @@ func newCluster(name string) *cluster.Cluster {
 // for such lists use LbPolicy.
 func leastRequest() *cluster.LoadBalancingPolicy {
 	return policies(policy("wrr_locality", &locality.WrrLocality{
-		EndpointPickingPolicy: policies(policy("least_request", new(least.LeastRequest)), policy("round_robin", new(robin.RoundRobin))),
+		EndpointPickingPolicy: policies(
+			policy("least_request", new(least.LeastRequest)),
+			policy("round_robin", new(robin.RoundRobin)),
+		),
 	}))
 }
 

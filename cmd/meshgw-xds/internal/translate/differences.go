@@ -60,7 +60,8 @@ func (d *differences) addOthers(prefix string, settings any, handled ...string) 
 // Differences returns the settings of an upstream that clients do not apply as nodes do.
 func Differences(s *routetable.Service) []Difference {
 	d := differences{object: "upstream/" + s.Name}
-	d.addOthers("", s.Spec, "name", "protocol", "endpoints", "balance", "failover", "health_check", "retries", "ignore_warnings")
+	d.addOthers("", s.Spec,
+		"name", "protocol", "endpoints", "balance", "failover", "health_check", "retries", "ignore_warnings")
 	for _, e := range s.Spec.Endpoints {
 		d.addOthers("endpoints.", e, "url", "region", "weight", "backup", "check_port", "skip_check")
 	}
@@ -86,7 +87,8 @@ func (d *differences) addBalance(s *routetable.Service) {
 	case routetable.Random:
 		d.add("balance.policy", "clients use round_robin instead")
 	case routetable.ConsistentHash:
-		if s.Hash.Cookie != "" || s.Hash.Path || s.Hash.Query != "" || s.Hash.Claim != "" || isInvisible(s.Hash.Header) {
+		hashesOther := s.Hash.Cookie != "" || s.Hash.Path || s.Hash.Query != "" || s.Hash.Claim != ""
+		if hashesOther || isInvisible(s.Hash.Header) {
 			d.add("balance.hash", hashesByChannel)
 		}
 		d.addOthers("balance.hash.", s.Spec.Balance.Hash, "header", "client_ip", "cookie", "path", "query", "claim")
@@ -114,7 +116,9 @@ func (d *differences) addRetries(s *routetable.Service, written, ofRoute *routet
 // routeDifferences returns the differences of a route that clients follow.
 func routeDifferences(r *routetable.Rule) []Difference {
 	d := differences{object: "route/" + r.Name}
-	d.addOthers("", r.Spec, "name", "hosts", "match", "listeners", "tls", "upstream", "split", "retries", "created", "precedence", "ignore_warnings", "allow_http")
+	d.addOthers("", r.Spec,
+		"name", "hosts", "match", "listeners", "tls", "upstream", "split", "retries", "created", "precedence",
+		"ignore_warnings", "allow_http")
 	for _, share := range r.Spec.Split {
 		d.addOthers("split.", share, "upstream", "weight")
 	}
@@ -146,5 +150,6 @@ func matchDifferences(c *candidate) []Difference {
 // metadata of the application (gRFC A28).
 func isInvisible(header string) bool {
 	header = strings.ToLower(header)
-	return strings.HasSuffix(header, "-bin") || slices.Contains([]string{"host", "user-agent", "te", "grpc-timeout", "grpc-encoding", "grpc-accept-encoding"}, header)
+	invisible := []string{"host", "user-agent", "te", "grpc-timeout", "grpc-encoding", "grpc-accept-encoding"}
+	return strings.HasSuffix(header, "-bin") || slices.Contains(invisible, header)
 }

@@ -60,7 +60,8 @@ func (u *Upstream) Assignment(home string) *endpoint.ClusterLoadAssignment {
 func (u *Upstream) split(home string) []region {
 	regions := u.healthyRegions(home, func(e Endpoint) bool { return e.Healthy })
 	if len(regions) == 0 {
-		regions = u.healthyRegions(home, func(Endpoint) bool { return true }) // try all endpoints, in case the health checks are wrong
+		// Try all endpoints, in case the health checks are wrong.
+		regions = u.healthyRegions(home, func(Endpoint) bool { return true })
 	}
 	left := 1.0
 	for i := range regions {
@@ -146,7 +147,8 @@ func (r *region) localities(priority uint32, share float64, used map[netip.AddrP
 		if isRing {
 			name = e.Address.String()
 		}
-		used[e.Address], groups[name] = true, append(groups[name], e)
+		used[e.Address] = true
+		groups[name] = append(groups[name], e)
 		sum += e.Weight
 	}
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
@@ -169,10 +171,13 @@ func (r *region) localities(priority uint32, share float64, used map[netip.AddrP
 }
 
 func lbEndpoint(at netip.AddrPort) *endpoint.LbEndpoint {
+	socket := &core.SocketAddress{
+		Address:       at.Addr().String(),
+		PortSpecifier: &core.SocketAddress_PortValue{PortValue: uint32(at.Port())},
+	}
+	address := &core.Address{Address: &core.Address_SocketAddress{SocketAddress: socket}}
 	return &endpoint.LbEndpoint{
-		HealthStatus: core.HealthStatus_HEALTHY,
-		HostIdentifier: &endpoint.LbEndpoint_Endpoint{Endpoint: &endpoint.Endpoint{Address: &core.Address{Address: &core.Address_SocketAddress{
-			SocketAddress: &core.SocketAddress{Address: at.Addr().String(), PortSpecifier: &core.SocketAddress_PortValue{PortValue: uint32(at.Port())}},
-		}}}},
+		HealthStatus:   core.HealthStatus_HEALTHY,
+		HostIdentifier: &endpoint.LbEndpoint_Endpoint{Endpoint: &endpoint.Endpoint{Address: address}},
 	}
 }

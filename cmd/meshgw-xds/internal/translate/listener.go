@@ -41,7 +41,8 @@ type Target struct {
 func (m *Mesh) Target(name string) Target {
 	if u := m.Upstreams[name]; u != nil {
 		to := toCluster(name)
-		to.RetryPolicy, to.HashPolicy = retryPolicy(clientAttempts(u.Service, nil)), hashPolicy(u.Service)
+		to.RetryPolicy = retryPolicy(clientAttempts(u.Service, nil))
+		to.HashPolicy = hashPolicy(u.Service)
 		return Target{Listener: apiListener(name, "*", allCalls(to))}
 	}
 	var found []candidate
@@ -81,7 +82,8 @@ func (m *Mesh) unknown(name string) Target {
 	if m.Table.Service(name) != nil {
 		why = "--upstreams does not name it"
 	}
-	return Target{Listener: apiListener(name, "unknown.invalid", allCalls(toCluster(nowhere))), Unknown: why} // some libraries reject a virtual host without a route
+	// Some libraries reject a virtual host without a route.
+	return Target{Listener: apiListener(name, "unknown.invalid", allCalls(toCluster(nowhere))), Unknown: why}
 }
 
 func allCalls(to *route.RouteAction) *route.Route {
@@ -98,7 +100,10 @@ func apiListener(name, domain string, routes ...*route.Route) *listener.Listener
 				Name:         name,
 				VirtualHosts: []*route.VirtualHost{{Name: name, Domains: []string{domain}, Routes: routes}},
 			}},
-			HttpFilters: []*manager.HttpFilter{httpFilter(faultFilter, new(filter.HTTPFault)), httpFilter(routerFilter, new(router.Router))},
+			HttpFilters: []*manager.HttpFilter{
+				httpFilter(faultFilter, new(filter.HTTPFault)),
+				httpFilter(routerFilter, new(router.Router)),
+			},
 		})},
 	}
 }

@@ -31,7 +31,8 @@ func candidates(t *routetable.Table, host string) []candidate {
 	isNamed := false
 	for _, rule := range t.Rules() {
 		pattern := narrowest(match.Hosts(rule.Spec.Hosts), host)
-		if pattern == "" || rule.TCP || (len(rule.Spec.Listeners) > 0 && !slices.Contains(rule.Spec.Listeners, plainListener)) {
+		isElsewhere := len(rule.Spec.Listeners) > 0 && !slices.Contains(rule.Spec.Listeners, plainListener)
+		if pattern == "" || rule.TCP || isElsewhere {
 			continue
 		}
 		isNamed = isNamed || pattern != "*"
@@ -42,7 +43,13 @@ func candidates(t *routetable.Table, host string) []candidate {
 		}
 		for i := range matches {
 			if m := &matches[i]; fitsCalls(m) {
-				all = append(all, candidate{rule: rule, match: m, pattern: pattern, literal: literalLength(m.PathRegex), created: created})
+				all = append(all, candidate{
+					rule:    rule,
+					match:   m,
+					pattern: pattern,
+					literal: literalLength(m.PathRegex),
+					created: created,
+				})
 			}
 		}
 	}
@@ -62,7 +69,8 @@ func fitsCalls(m *routetable.Match) bool {
 func narrowest(patterns []string, host string) (best string) {
 	for _, p := range patterns {
 		suffix, isWild := strings.CutPrefix(p, "*")
-		covers := p == host || p == "*" || (isWild && len(host) > len(suffix) && strings.HasSuffix(host, suffix))
+		isBelow := isWild && len(host) > len(suffix) && strings.HasSuffix(host, suffix)
+		covers := p == host || p == "*" || isBelow
 		if covers && (best == "" || compareHosts(p, best) < 0) {
 			best = p
 		}
@@ -71,7 +79,10 @@ func narrowest(patterns []string, host string) (best string) {
 }
 
 func compareHosts(a, b string) int {
-	return cmp.Or(cmp.Compare(strings.Count(a, "*"), strings.Count(b, "*")), cmp.Compare(len(b), len(a)))
+	return cmp.Or(
+		cmp.Compare(strings.Count(a, "*"), strings.Count(b, "*")),
+		cmp.Compare(len(b), len(a)),
+	)
 }
 
 // compare orders matches as routetable.Table.Match does.

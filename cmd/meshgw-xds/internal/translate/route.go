@@ -58,7 +58,8 @@ func matchHeader(h routetable.NameValue) *route.HeaderMatcher {
 		if h.IgnoreCase {
 			pattern.Regex = "(?i)" + pattern.Regex
 		}
-		m.HeaderMatchSpecifier = &route.HeaderMatcher_SafeRegexMatch{SafeRegexMatch: pattern} //nolint:staticcheck // see above
+		//nolint:staticcheck // see above
+		m.HeaderMatchSpecifier = &route.HeaderMatcher_SafeRegexMatch{SafeRegexMatch: pattern}
 	default:
 		m.HeaderMatchSpecifier = &route.HeaderMatcher_ExactMatch{ExactMatch: h.Value} //nolint:staticcheck // see above
 	}
@@ -79,13 +80,18 @@ func toTargets(r *routetable.Rule) *route.RouteAction {
 	first := r.Targets[0]
 	action := toCluster(first.Upstream.Name)
 	if len(r.Targets) > 1 {
-		weighted := &route.WeightedCluster{TotalWeight: wrapperspb.UInt32(uint32(r.Weight))} //nolint:staticcheck // clients of 2022 need it
+		//nolint:staticcheck // clients of 2022 need it
+		weighted := &route.WeightedCluster{TotalWeight: wrapperspb.UInt32(uint32(r.Weight))}
 		for _, t := range r.Targets {
-			weighted.Clusters = append(weighted.Clusters, &route.WeightedCluster_ClusterWeight{Name: t.Upstream.Name, Weight: wrapperspb.UInt32(uint32(t.Weight))})
+			weighted.Clusters = append(weighted.Clusters, &route.WeightedCluster_ClusterWeight{
+				Name:   t.Upstream.Name,
+				Weight: wrapperspb.UInt32(uint32(t.Weight)),
+			})
 		}
 		action.ClusterSpecifier = &route.RouteAction_WeightedClusters{WeightedClusters: weighted}
 	}
-	action.RetryPolicy, action.HashPolicy = retryPolicy(routeAttempts(r)), hashPolicy(firstHashed(r))
+	action.RetryPolicy = retryPolicy(routeAttempts(r))
+	action.HashPolicy = hashPolicy(firstHashed(r))
 	return action
 }
 
@@ -94,7 +100,8 @@ func toTargets(r *routetable.Rule) *route.RouteAction {
 // ofRoute may be nil.
 func clientAttempts(s *routetable.Service, ofRoute *routetable.Retries) int {
 	asks := func(r *routetable.Retries) bool { return r != nil && (r.Attempts > 0 || r.On != nil) }
-	if policy := s.RetryPolicy(ofRoute); (asks(s.Spec.Retries) || asks(ofRoute)) && policy.On.Has(routetable.RetryReset) {
+	policy := s.RetryPolicy(ofRoute)
+	if (asks(s.Spec.Retries) || asks(ofRoute)) && policy.On.Has(routetable.RetryReset) {
 		return policy.Attempts
 	}
 	return 1
@@ -118,7 +125,9 @@ func retryPolicy(attempts int) *route.RetryPolicy {
 
 // firstHashed returns the first upstream of a route with consistent_hash, or else its first upstream.
 func firstHashed(r *routetable.Rule) *routetable.Service {
-	i := slices.IndexFunc(r.Targets, func(t routetable.Target) bool { return t.Upstream.Balance == routetable.ConsistentHash })
+	i := slices.IndexFunc(r.Targets, func(t routetable.Target) bool {
+		return t.Upstream.Balance == routetable.ConsistentHash
+	})
 	return r.Targets[max(i, 0)].Upstream
 }
 
