@@ -26,7 +26,8 @@ func (s *settings) run(ctx context.Context, log zerolog.Logger) error {
 	server := serve.Server{Address: s.listen, State: new(serve.State), Log: log}
 	all, ctx := errgroup.WithContext(ctx)
 	if s.insecure && !isLoopback(s.listen) {
-		log.Warn().Msg("--insecure is set: anyone who can reach the port can read the endpoints and routes of the served upstreams")
+		log.Warn().
+			Msg("--insecure is set: anyone who can reach the port can read the endpoints and routes of the served upstreams")
 	}
 	if s.cert != "" {
 		certificates, config, err := serve.LoadTLS(s.cert, s.key, s.clientCA)
@@ -44,7 +45,10 @@ func (s *settings) run(ctx context.Context, log zerolog.Logger) error {
 		})
 	}
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
 	all.Go(func() error { return serve.Status(ctx, s.metrics, server.State, registry, log) })
 
 	news := make(chan follow.News)

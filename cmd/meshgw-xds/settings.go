@@ -30,13 +30,43 @@ type settings struct {
 }
 
 func (s *settings) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&s.nodeURL, "node", api.DefaultURL, "admin `URL` of the node; set MESHGW_TOKEN if the node requires a token")
-	flags.StringVar(&s.upstreamList, "upstreams", "", "`NAMES` of the upstreams to serve to clients, separated by commas (required)")
-	flags.StringVar(&s.listen, "listen", "127.0.0.1:18000", "listen `ADDRESS` for gRPC clients; an address that other machines can reach requires certificates or --insecure")
-	flags.StringVar(&s.cert, "cert", "", "PEM `FILE` with the server certificate, issued for the name that clients connect to")
+	flags.StringVar(
+		&s.nodeURL,
+		"node",
+		api.DefaultURL,
+		"admin `URL` of the node; set MESHGW_TOKEN if the node requires a token",
+	)
+	flags.StringVar(
+		&s.upstreamList,
+		"upstreams",
+		"",
+		"`NAMES` of the upstreams to serve to clients, separated by commas (required)",
+	)
+	flags.StringVar(
+		&s.listen,
+		"listen",
+		"127.0.0.1:18000",
+		"listen `ADDRESS` for gRPC clients; an address that other machines can reach requires certificates or --insecure",
+	)
+	flags.StringVar(
+		&s.cert,
+		"cert",
+		"",
+		"PEM `FILE` with the server certificate, issued for the name that clients connect to",
+	)
 	flags.StringVar(&s.key, "key", "", "PEM `FILE` with the key of --cert")
-	flags.StringVar(&s.clientCA, "client-ca", "", "PEM `FILE` with the CA of client certificates, which must differ from the mesh CA")
-	flags.BoolVar(&s.insecure, "insecure", false, "serve clients on other machines in plaintext, without authentication")
+	flags.StringVar(
+		&s.clientCA,
+		"client-ca",
+		"",
+		"PEM `FILE` with the CA of client certificates, which must differ from the mesh CA",
+	)
+	flags.BoolVar(
+		&s.insecure,
+		"insecure",
+		false,
+		"serve clients on other machines in plaintext, without authentication",
+	)
 	flags.StringVar(&s.metrics, "metrics", "127.0.0.1:18001", "`ADDRESS` for /metrics, /healthz and /readyz")
 }
 

@@ -69,6 +69,10 @@ func (f *Feed) noteRefusal(client *core.Node, typ string, why *status.Status) {
 		label = "other"
 	}
 	f.metrics.refused.WithLabelValues(label).Inc()
-	f.log.Warn().Str("client", client.GetId()).Str("library", client.GetUserAgentName()+" "+client.GetUserAgentVersion()).Str("type", short).
-		Str("reason", why.GetMessage()).Msg("a client rejected an update, and keeps its previous resources")
+	f.log.Warn().
+		Str("client", client.GetId()).
+		Str("library", client.GetUserAgentName()+" "+client.GetUserAgentVersion()).
+		Str("type", short).
+		Str("reason", why.GetMessage()).
+		Msg("a client rejected an update, and keeps its previous resources")
 }

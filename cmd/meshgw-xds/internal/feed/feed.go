@@ -116,7 +116,11 @@ func wantsNothing(r *cache.Request) bool {
 }
 
 // CreateDeltaWatch implements cache.Cache.
-func (f *Feed) CreateDeltaWatch(r *cache.DeltaRequest, sub cache.Subscription, to chan cache.DeltaResponse) (func(), error) {
+func (f *Feed) CreateDeltaWatch(
+	r *cache.DeltaRequest,
+	sub cache.Subscription,
+	to chan cache.DeltaResponse,
+) (func(), error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if c := f.cacheFor(r.GetNode(), r.GetTypeUrl(), r.GetResourceNamesSubscribe()); c != nil {

@@ -53,7 +53,14 @@ type askedName struct {
 type resources = map[string]types.Resource
 
 func newRegion(prefix string, log zerolog.Logger, metrics *metrics) *region {
-	r := &region{prefix: prefix, log: log, metrics: metrics, caches: map[string]*cache.LinearCache{}, content: map[string]resources{}, names: map[string]*askedName{}}
+	r := &region{
+		prefix:  prefix,
+		log:     log,
+		metrics: metrics,
+		caches:  map[string]*cache.LinearCache{},
+		content: map[string]resources{},
+		names:   map[string]*askedName{},
+	}
 	for _, typ := range served() {
 		r.caches[typ] = cache.NewLinearCache(typ, cache.WithVersionPrefix(prefix))
 		r.content[typ] = resources{}
@@ -166,13 +173,27 @@ func (r *region) listener(m *translate.Mesh, name, client string) types.Resource
 	r.names[name].problems = problems
 	if target.Unknown != "" {
 		r.metrics.unknown.Inc()
-		r.log.Warn().Str("name", name).Str("client", client).Str("reason", target.Unknown).Msg("a client requested an unknown name")
+		r.log.Warn().
+			Str("name", name).
+			Str("client", client).
+			Str("reason", target.Unknown).
+			Msg("a client requested an unknown name")
 	}
 	for _, refusal := range target.Refusals {
-		r.log.Warn().Str("name", name).Str("route", refusal.Route).Stringer("grpc_status", refusal.Code).Str("reason", refusal.Reason).Msg("gRPC clients cannot follow a route, so its calls fail")
+		r.log.Warn().
+			Str("name", name).
+			Str("route", refusal.Route).
+			Stringer("grpc_status", refusal.Code).
+			Str("reason", refusal.Reason).
+			Msg("gRPC clients cannot follow a route, so its calls fail")
 	}
 	for _, d := range target.Differences {
-		r.log.Warn().Str("name", name).Str("object", d.Object).Str("setting", d.Setting).Str("effect", d.Effect).Msg(translate.DifferenceMessage)
+		r.log.Warn().
+			Str("name", name).
+			Str("object", d.Object).
+			Str("setting", d.Setting).
+			Str("effect", d.Effect).
+			Msg(translate.DifferenceMessage)
 	}
 	return target.Listener
 }

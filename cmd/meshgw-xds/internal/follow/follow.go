@@ -83,7 +83,9 @@ func (f *Follower) note(err error) {
 	switch {
 	case f.failed == before:
 	case err != nil:
-		f.log.Warn().Err(err).Msg("could not read the state of the mesh from the node; clients keep their current resources")
+		f.log.Warn().
+			Err(err).
+			Msg("could not read the state of the mesh from the node; clients keep their current resources")
 	default:
 		f.log.Info().Str("node", f.node.Base()).Msg("reading the state of the mesh from the node")
 	}

@@ -85,9 +85,15 @@ func (f *Follower) noteLeftOut(status *api.Status) {
 			switch at, err := url.Parse(e.URL); {
 			case err != nil || !slices.Contains(f.names, u.Name):
 			case at.Scheme == "unix":
-				f.log.Warn().Str("upstream", u.Name).Str("endpoint", e.URL).Msg("an endpoint is not sent to clients, because only the node can reach its unix socket")
+				f.log.Warn().
+					Str("upstream", u.Name).
+					Str("endpoint", e.URL).
+					Msg("an endpoint is not sent to clients, because only the node can reach its unix socket")
 			case at.Path != "":
-				f.log.Warn().Str("upstream", u.Name).Str("endpoint", e.URL).Msg("an endpoint is not sent to clients, because gRPC cannot add its path prefix to a call")
+				f.log.Warn().
+					Str("upstream", u.Name).
+					Str("endpoint", e.URL).
+					Msg("an endpoint is not sent to clients, because gRPC cannot add its path prefix to a call")
 			}
 		}
 	}
@@ -104,7 +110,11 @@ func (f *Follower) noteDifferences() {
 	}
 	for _, d := range all {
 		if !slices.Contains(f.differences, d) {
-			f.log.Warn().Str("object", d.Object).Str("setting", d.Setting).Str("effect", d.Effect).Msg(translate.DifferenceMessage)
+			f.log.Warn().
+				Str("object", d.Object).
+				Str("setting", d.Setting).
+				Str("effect", d.Effect).
+				Msg(translate.DifferenceMessage)
 		}
 	}
 	f.differences = all

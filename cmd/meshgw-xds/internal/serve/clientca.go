@@ -64,7 +64,10 @@ func CheckClientCA(ctx context.Context, clientCA, link string) error {
 	}).HandshakeContext(ctx)
 	switch {
 	case isOfMesh:
-		return fmt.Errorf("%s contains the mesh CA, so clients could impersonate a node: create a separate CA with: meshgw cert ca --out clients-ca.pem --out-key clients-ca-key.pem", clientCA)
+		return fmt.Errorf(
+			"%s contains the mesh CA, so clients could impersonate a node: create a separate CA with: meshgw cert ca --out clients-ca.pem --out-key clients-ca-key.pem",
+			clientCA,
+		)
 	case !errors.Is(err, errSeen):
 		return fmt.Errorf("compare the CA of clients with that of the mesh: %w", err)
 	}

@@ -78,7 +78,9 @@ func (s *Server) serve(ctx context.Context, ln net.Listener) error {
 		return err
 	}
 	if ctx.Err() == nil {
-		s.Log.Warn().Str("reason", s.State.Problem(time.Now())).Msg("closing the port for a moment, so that clients can switch to another replica")
+		s.Log.Warn().
+			Str("reason", s.State.Problem(time.Now())).
+			Msg("closing the port for a moment, so that clients can switch to another replica")
 		loop.Pause(ctx, closedFor)
 	}
 	return nil

@@ -107,7 +107,10 @@ func (d *differences) addRetries(s *routetable.Service, written, ofRoute *routet
 		d.add("retries.attempts", "clients make at most 5 attempts")
 		fallthrough
 	case attempts > 1:
-		d.add("retries", "clients retry every call that ends with UNAVAILABLE, even if a server has begun to process it")
+		d.add(
+			"retries",
+			"clients retry every call that ends with UNAVAILABLE, even if a server has begun to process it",
+		)
 	case written.On != nil && s.RetryPolicy(ofRoute).Attempts > 1:
 		d.add("retries.on", "without reset, clients retry only calls that were never sent")
 	}
@@ -129,7 +132,10 @@ func routeDifferences(r *routetable.Rule) []Difference {
 			d.add("split", "clients have one retry policy for a route, so "+t.Upstream.Name+" gets fewer attempts")
 		}
 		if t.Upstream.Balance == routetable.ConsistentHash && t.Upstream.Hash != firstHashed(r).Hash {
-			d.add("split", "clients have one hash for a route, so "+t.Upstream.Name+" gets that of "+firstHashed(r).Name)
+			d.add(
+				"split",
+				"clients have one hash for a route, so "+t.Upstream.Name+" gets that of "+firstHashed(r).Name,
+			)
 		}
 	}
 	return d.all
@@ -140,7 +146,10 @@ func matchDifferences(c *candidate) []Difference {
 	d := differences{object: "route/" + c.rule.Name}
 	for _, h := range headers(c.match) {
 		if isInvisible(h.Name) {
-			d.add("match.headers", "clients cannot see the header "+h.Name+" when they choose a route, so no call matches")
+			d.add(
+				"match.headers",
+				"clients cannot see the header "+h.Name+" when they choose a route, so no call matches",
+			)
 		}
 	}
 	return d.all

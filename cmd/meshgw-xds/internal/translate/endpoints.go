@@ -136,7 +136,12 @@ func (u *Upstream) order(home string) []string {
 //
 // On a hash ring, each endpoint is a locality of its own. There every endpoint gets the whole weight of its locality
 // (gRFC A42), which would favor the localities with many endpoints.
-func (r *region) localities(priority uint32, share float64, used map[netip.AddrPort]bool, isRing bool) (all []*endpoint.LocalityLbEndpoints) {
+func (r *region) localities(
+	priority uint32,
+	share float64,
+	used map[netip.AddrPort]bool,
+	isRing bool,
+) (all []*endpoint.LocalityLbEndpoints) {
 	sum := 0.0
 	groups := map[string][]Endpoint{}
 	for _, e := range r.healthy {

@@ -87,7 +87,10 @@ func (m *Mesh) unknown(name string) Target {
 }
 
 func allCalls(to *route.RouteAction) *route.Route {
-	return &route.Route{Match: &route.RouteMatch{PathSpecifier: &route.RouteMatch_Prefix{Prefix: "/"}}, Action: &route.Route_Route{Route: to}}
+	return &route.Route{
+		Match:  &route.RouteMatch{PathSpecifier: &route.RouteMatch_Prefix{Prefix: "/"}},
+		Action: &route.Route_Route{Route: to},
+	}
 }
 
 // apiListener returns a listener with inline routes, so that all routes change atomically.

@@ -33,7 +33,10 @@ func (m *Mesh) refusal(c *candidate) *Refusal {
 	case slices.ContainsFunc(r.Limits, func(l *routetable.LimitRule) bool { return !l.Shadow }):
 		return because(codes.PermissionDenied, "it has limits")
 	case slices.ContainsFunc(c.match.Headers, isHidden):
-		return because(codes.PermissionDenied, "the token of the node hides the value of a header that it asks for: use one with the role write")
+		return because(
+			codes.PermissionDenied,
+			"the token of the node hides the value of a header that it asks for: use one with the role write",
+		)
 	case len(c.match.Exclude) > 0:
 		return because(codes.Unimplemented, "it excludes paths")
 	case r.Respond != nil:
