@@ -56,7 +56,9 @@ func (i *importer) action(r *route) *action {
 	} else if len(a.to.Auth) > 0 {
 		i.limitConsumers(a)
 	}
-	if r.to == nil && len(r.Service) == 0 && a.to.Respond == nil && a.to.Redirect == nil && !a.routeClosed {
+	hasService := r.to != nil || len(r.Service) > 0
+	answersItself := a.to.Respond != nil || a.to.Redirect != nil
+	if !hasService && !answersItself && !a.routeClosed {
 		i.closeRoute(a, "it has no service")
 	}
 	return a
@@ -96,7 +98,8 @@ func (i *importer) checkUnresolved() {
 		case len(i.doc.Info.LookupTags) > 0 || p.scope.consumer != nil || strings.HasPrefix(p.scope.missing, "consumer"):
 			i.note("plugin/"+p.Name, "not imported: its %s is not in the file, and it applies only there", p.scope.missing)
 		default:
-			i.closeAllReasons = append(i.closeAllReasons, "plugin "+p.Name+" is for "+p.scope.missing+", which is not in the file: it could be for this route")
+			why := "plugin " + p.Name + " is for " + p.scope.missing + ", which is not in the file: it could be for this route"
+			i.closeAllReasons = append(i.closeAllReasons, why)
 		}
 	}
 	slices.Sort(i.closeAllReasons)

@@ -20,7 +20,8 @@ func (i *importer) balance(u *routetable.Upstream, from *upstream, scheme string
 	}
 	var names []string
 	for _, t := range from.Targets {
-		if why := i.describeUnknown(object, t.Rest, advice{"failover": "it gets requests like the others"}); len(why) > 0 || t.Target == "" {
+		why := i.describeUnknown(object, t.Rest, advice{"failover": "it gets requests like the others"})
+		if len(why) > 0 || t.Target == "" {
 			i.note(object, "a target is not imported: %s", strings.Join(why, ", "))
 			continue
 		}
@@ -36,7 +37,9 @@ func (i *importer) balance(u *routetable.Upstream, from *upstream, scheme string
 		u.Endpoints = append(u.Endpoints, e)
 		if name, port, err := net.SplitHostPort(hostport); err == nil {
 			if _, err := netip.ParseAddr(name); err != nil {
-				names = append(names, strings.TrimSuffix(strings.TrimSuffix(name+":"+port, map[string]string{"http": ":80", "https": ":443"}[scheme]), "."))
+				defaultPort := map[string]string{"http": ":80", "https": ":443"}[scheme]
+				withoutPort := strings.TrimSuffix(name+":"+port, defaultPort)
+				names = append(names, strings.TrimSuffix(withoutPort, "."))
 			}
 		}
 	}
@@ -98,7 +101,8 @@ func (i *importer) healthCheck(object string, from *upstream) *routetable.Health
 		i.note(object, "health check of type %s is not imported: health_check has a path or grpc", a.Type)
 		return nil
 	}
-	for _, why := range i.describeUnknown(object, a.Rest, advice{"https_sni": "tls: {server_name: NAME}", "https_verify_certificate": ""}) {
+	known := advice{"https_sni": "tls: {server_name: NAME}", "https_verify_certificate": ""}
+	for _, why := range i.describeUnknown(object, a.Rest, known) {
 		i.note(object, "health check: %s", why)
 	}
 	interval := max(seconds(every), routetable.Duration(100*time.Millisecond))

@@ -15,7 +15,9 @@ import (
 // identityFields are headers in which Kong sends details of the consumer to services.
 // meshgw does not set them, so they are removed: clients could forge them.
 func identityFields() []string {
-	return []string{"x-consumer-id", "x-consumer-custom-id", "x-consumer-groups", "x-credential-identifier", "x-anonymous-consumer"}
+	return []string{
+		"x-consumer-id", "x-consumer-custom-id", "x-consumer-groups", "x-credential-identifier", "x-anonymous-consumer",
+	}
 }
 
 // keyAuth converts the authentication by API key.
@@ -83,7 +85,8 @@ func (i *importer) acl(a *action, p *plugin) error {
 	if len(a.to.Auth) == 0 {
 		return errors.New("it needs to know the consumer, but no imported plugin authenticates one")
 	}
-	allow, deny := append(c.Allow, c.Whitelist...), append(c.Deny, c.Blacklist...)
+	allow := append(c.Allow, c.Whitelist...)
+	deny := append(c.Deny, c.Blacklist...)
 	if len(allow)+len(deny) == 0 {
 		return errors.New("it has neither allow nor deny")
 	}
@@ -92,7 +95,9 @@ func (i *importer) acl(a *action, p *plugin) error {
 			return (len(allow) == 0 || holder.isOneOf(allow, c.OfConsumers)) && !holder.isOneOf(deny, c.OfConsumers)
 		}
 		i.allows[p] = allows
-		i.admitted[p] = slices.DeleteFunc(slices.Clone(i.keyHolders), func(holder *consumer) bool { return !allows(holder) })
+		i.admitted[p] = slices.DeleteFunc(slices.Clone(i.keyHolders), func(holder *consumer) bool {
+			return !allows(holder)
+		})
 	}
 	a.acl = p
 	return nil
@@ -120,7 +125,9 @@ func (i *importer) limitConsumers(a *action) {
 	if a.acl != nil {
 		admitted = i.admitted[a.acl]
 	}
-	admitted = slices.DeleteFunc(slices.Clone(admitted), func(c *consumer) bool { return i.plugins.hasOwn(c) && !i.admits(a, c) })
+	admitted = slices.DeleteFunc(slices.Clone(admitted), func(c *consumer) bool {
+		return i.plugins.hasOwn(c) && !i.admits(a, c)
+	})
 	// Without a list of tenants, an acl would also admit those whose keys are added by hand later.
 	needsList := a.acl != nil && (i.lacksKeys || len(i.keyHolders) == 0)
 	switch {
@@ -192,7 +199,8 @@ func (i *importer) consumers() {
 			i.note("tenant/"+t.Name, "consumer %s: services get this name in x-consumer-username", c.title())
 		}
 		i.tenantLimit(&t, c)
-		i.tenants[c], i.keyHolders = t.Name, append(i.keyHolders, c)
+		i.tenants[c] = t.Name
+		i.keyHolders = append(i.keyHolders, c)
 		i.spec.Tenants = append(i.spec.Tenants, t)
 	}
 	if n := len(keyless); n > 0 {
@@ -247,7 +255,8 @@ func (i *importer) tenantLimit(t *routetable.Tenant, c *consumer) {
 	}
 	t.Limits = &routetable.TenantLimits{Rate: l.windows[0].rate(), Burst: new(l.windows[0].n)}
 	i.tenantLimits[c] = p
-	if slices.ContainsFunc(i.doc.Plugins, func(o *plugin) bool { return o.Name == p.Name && o.scope.consumer == nil && !disabled(o.Enabled) }) {
+	isForAll := func(o *plugin) bool { return o.Name == p.Name && o.scope.consumer == nil && !disabled(o.Enabled) }
+	if slices.ContainsFunc(i.doc.Plugins, isForAll) {
 		i.note("tenant/"+t.Name, "rate-limiting: its limit holds besides those of the routes, in Kong instead of them")
 	}
 }

@@ -68,7 +68,10 @@ func (i *importer) rules(a *action) (all []*rule) {
 // asksForRoot reports whether a request for / reaches the service without a trailing slash,
 // as in Kong if the path of the service has none.
 func (r *rule) asksForRoot() bool {
-	return !r.closed && r.to.Upstream != "" && r.path.kind == byPrefix && len(r.path.text) < 2 && len(r.servicePath) > 1 && !strings.HasSuffix(r.servicePath, "/")
+	forwards := !r.closed && r.to.Upstream != ""
+	isForRoot := r.path.kind == byPrefix && len(r.path.text) < 2
+	lacksSlash := len(r.servicePath) > 1 && !strings.HasSuffix(r.servicePath, "/")
+	return forwards && isForRoot && lacksSlash
 }
 
 func upper(methods []string) (all []string) {
@@ -166,7 +169,8 @@ func (i *importer) path(r *rule, path string) {
 		return
 	}
 	clean, err := canonical.AppendPath(nil, []byte(path))
-	if err != nil || path[0] != '/' || strings.ContainsAny(path, `\|{}[]^`) || !isPath(string(clean)) {
+	isPlain := path[0] == '/' && !strings.ContainsAny(path, `\|{}[]^`)
+	if err != nil || !isPlain || !isPath(string(clean)) {
 		i.note(r.object, "path %s is not imported: expected a path that begins with /, or a pattern that begins with ~", path)
 		r.path = prefixPath(literalStart(path))
 		r.approximate = true

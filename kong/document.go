@@ -28,7 +28,7 @@ type document struct {
 	JWTSecrets     []*jwtSecret         `yaml:"jwt_secrets"`
 	Rest           unknownFields        `yaml:",inline"`
 
-	jwtSecrets []*jwtSecret // of all consumers
+	jwtSecrets []*jwtSecret // the JWT credentials of all consumers
 }
 
 // unknownFields holds the fields of a mapping that its type does not have.
@@ -36,8 +36,9 @@ type unknownFields map[string]yaml.Node
 
 // info is decK's metadata about the file.
 type info struct {
-	Defaults   map[string]yaml.Node `yaml:"defaults"`
-	LookupTags map[string]yaml.Node `yaml:"default_lookup_tags"` // objects may be referred to by name without being in the file
+	Defaults map[string]yaml.Node `yaml:"defaults"`
+	// Objects may be referred to by name without being in the file.
+	LookupTags map[string]yaml.Node `yaml:"default_lookup_tags"`
 	SelectTags []string             `yaml:"select_tags"`
 }
 
@@ -91,7 +92,7 @@ type route struct {
 	RequestBuffering  *bool               `yaml:"request_buffering"`
 	ResponseBuffering *bool               `yaml:"response_buffering"`
 	Expression        string              `yaml:"expression"`
-	Priority          int                 `yaml:"priority"` // of an expression
+	Priority          int                 `yaml:"priority"` // the priority of Expression
 	Plugins           []*plugin           `yaml:"plugins"`
 	Rest              unknownFields       `yaml:",inline"`
 

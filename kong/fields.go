@@ -89,5 +89,6 @@ func (r *report) describeUnknown(object string, fields unknownFields, known advi
 // isEmpty reports whether a value is missing, null or an empty collection.
 func isEmpty(n *yaml.Node) bool {
 	n = followAlias(n)
-	return n.Kind == 0 || n.Tag == "!!null" || (n.Kind != yaml.ScalarNode && len(n.Content) == 0)
+	isEmptyCollection := n.Kind != yaml.ScalarNode && len(n.Content) == 0
+	return n.Kind == 0 || n.Tag == "!!null" || isEmptyCollection
 }

@@ -27,12 +27,18 @@ func (r *rule) isGuarded() bool {
 func reachesService(r *routetable.Route) bool { return r.Upstream != "" }
 
 func isMoreOpen(b, a *routetable.Route) bool {
-	return (len(a.Auth) > 0 && !reflect.DeepEqual(a.Auth, b.Auth)) ||
-		(len(a.Tenants) > 0 && !isSubset(b.Tenants, a.Tenants)) ||
-		(a.Allow != nil && (b.Allow == nil || !isSubset(b.Allow.CIDRs, a.Allow.CIDRs))) ||
-		(a.Deny != nil && (b.Deny == nil || !isSubset(a.Deny.CIDRs, b.Deny.CIDRs))) ||
-		(len(a.Limits) > 0 && !isSubset(a.Limits, b.Limits)) ||
-		(a.MaxBody != nil && *a.MaxBody > 0 && (b.MaxBody == nil || *b.MaxBody == 0 || *b.MaxBody > *a.MaxBody))
+	lacksAuth := len(a.Auth) > 0 && !reflect.DeepEqual(a.Auth, b.Auth)
+	hasMoreTenants := len(a.Tenants) > 0 && !isSubset(b.Tenants, a.Tenants)
+	allowsMore := a.Allow != nil && (b.Allow == nil || !isSubset(b.Allow.CIDRs, a.Allow.CIDRs))
+	deniesLess := a.Deny != nil && (b.Deny == nil || !isSubset(a.Deny.CIDRs, b.Deny.CIDRs))
+	lacksLimits := len(a.Limits) > 0 && !isSubset(a.Limits, b.Limits)
+	if lacksAuth || hasMoreTenants || allowsMore || deniesLess || lacksLimits {
+		return true
+	}
+	if a.MaxBody == nil || *a.MaxBody <= 0 {
+		return false
+	}
+	return b.MaxBody == nil || *b.MaxBody == 0 || *b.MaxBody > *a.MaxBody
 }
 
 // isSubset reports whether part is a subset of whole and not empty.

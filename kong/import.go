@@ -105,7 +105,8 @@ func (i *importer) findUnused() {
 		if _, used := i.endpoints[s]; used {
 			continue
 		}
-		why := append([]string{"it has no HTTP route"}, i.describeUnknown("service/"+s.title(), s.Rest, serviceAdvice())...)
+		unknown := i.describeUnknown("service/"+s.title(), s.Rest, serviceAdvice())
+		why := append([]string{"it has no HTTP route"}, unknown...)
 		if disabled(s.Enabled) {
 			why = []string{"it is off"}
 		}
@@ -139,7 +140,8 @@ func (i *importer) acceptWholePathPatterns() {
 	const name = "partial-regex"
 	for n := range i.spec.Routes {
 		r := &i.spec.Routes[n]
-		if slices.ContainsFunc(routetable.ValidateObject(r), func(p routetable.Problem) bool { return p.Name == name }) {
+		isReported := func(p routetable.Problem) bool { return p.Name == name }
+		if slices.ContainsFunc(routetable.ValidateObject(r), isReported) {
 			r.IgnoreWarnings = []string{name}
 		}
 	}

@@ -54,9 +54,11 @@ func (i *importer) jwt(a *action, p *plugin) error {
 	name := objectname.Names{}.Take("jwt-" + first.owner.title())
 	i.noteJWT(i.noteObject(a, p), &c, name)
 	a.keyClaim = c.KeyClaim
-	a.to.Auth = []routetable.Auth{{JWT: &routetable.JWT{Secret: "secret:" + name, Algorithms: []string{first.algorithm()}}}}
+	method := &routetable.JWT{Secret: "secret:" + name, Algorithms: []string{first.algorithm()}}
+	a.to.Auth = []routetable.Auth{{JWT: method}}
 	a.to.RequestHeaders = &routetable.HeaderOps{Remove: identityFields()}
-	if slices.ContainsFunc(i.doc.jwtSecrets, func(s *jwtSecret) bool { return s.owner != first.owner }) || first.owner.Username == "" {
+	hasOtherOwner := func(s *jwtSecret) bool { return s.owner != first.owner }
+	if slices.ContainsFunc(i.doc.jwtSecrets, hasOtherOwner) || first.owner.Username == "" {
 		a.to.RequestHeaders.Remove = append(a.to.RequestHeaders.Remove, "x-consumer-username")
 		i.note(i.noteObject(a, p), "jwt: services do not get x-consumer-username; they can read the claim %s of the token", c.KeyClaim)
 	} else {
@@ -88,6 +90,9 @@ func (i *importer) checkOneSecret() error {
 	if len(all) == 0 {
 		return errors.New("no consumer in the file has jwt_secrets; use auth: [{jwt: {jwks: FILE or URL, algorithms: [RS256]}}], or secret in place of jwks")
 	}
+	differsFromFirst := func(s *jwtSecret) bool {
+		return s.Secret != all[0].Secret || s.algorithm() != all[0].algorithm()
+	}
 	for _, s := range all {
 		_, isElsewhere := s.Rest[notInFile+"secret"]
 		unknown := i.describeUnknown("", s.Rest, advice{notInFile + "secret": "", notInFile + "rsa_public_key": ""})
@@ -100,7 +105,7 @@ func (i *importer) checkOneSecret() error {
 			return errors.New("one of the jwt_secrets lacks its secret, which Kong would generate")
 		case s.Key == "":
 			return errors.New("one of the jwt_secrets lacks its key, which Kong would generate: add the key that your tokens have, and import again; " + withoutKeyHint)
-		case len(all) > 1 && (isElsewhere || s.Secret != all[0].Secret || s.algorithm() != all[0].algorithm()):
+		case len(all) > 1 && (isElsewhere || differsFromFirst(s)):
 			return errors.New("the consumers have different secrets; for each of them, add {jwt: {secret: secret:NAME, issuer: KEY, algorithms: [HS256]}} to auth")
 		}
 	}
@@ -137,7 +142,8 @@ func (i *importer) noteJWT(about string, c *jwtConfig, name string) {
 func (i *importer) limitTokens(a *action) {
 	var keys []string
 	for _, s := range i.doc.jwtSecrets {
-		if (a.acl == nil || i.allows[a.acl](s.owner)) && (!i.plugins.hasOwn(s.owner) || i.admits(a, s.owner)) {
+		passesACL := a.acl == nil || i.allows[a.acl](s.owner)
+		if passesACL && (!i.plugins.hasOwn(s.owner) || i.admits(a, s.owner)) {
 			keys = append(keys, s.Key)
 		}
 	}

@@ -3,9 +3,9 @@ package kong
 // kind is what is known of the plugins of one name. An unknown one may reject clients.
 type kind struct {
 	convert  func(*importer, *action, *plugin) error // nil if it cannot be converted
-	harmless bool                                    // it never rejects a client and never changes a request
-	login    bool                                    // it authenticates clients
-	instead  string                                  // what replaces it in meshgw
+	harmless bool                                    // the plugin never rejects a client and never changes a request
+	login    bool                                    // the plugin authenticates clients
+	instead  string                                  // what replaces the plugin in meshgw
 }
 
 // kinds returns what is known of Kong's plugins, by name.
@@ -39,13 +39,17 @@ func kinds() map[string]kind {
 		"opentelemetry": traces, "zipkin": traces,
 		"proxy-cache": cache, "proxy-cache-advanced": cache,
 
-		"basic-auth":     login("auth: [{basic: {file: FILE}}], made by htpasswd -B"),
-		"jwt":            {convert: (*importer).jwt, login: true, instead: "auth: [{jwt: ...}]"},
-		"ldap-auth":      login("auth: [{forward: {url: ...}}]"),
-		"mtls-auth":      login("auth: [{mtls: {}}]"),
-		"openid-connect": login("auth: [{jwt: ...}] for bearer tokens, or auth: [{login: ...}] for a login page"),
-		"hmac-auth":      login(""), "jwt-signer": login(""), "ldap-auth-advanced": login(""), "oauth2": login(""), "oauth2-introspection": login("auth: [{introspect: ...}]"),
-		"header-cert-auth": login(""), "key-auth-enc": login(""), "vault-auth": login(""), "session": login(""),
+		"basic-auth":           login("auth: [{basic: {file: FILE}}], made by htpasswd -B"),
+		"jwt":                  {convert: (*importer).jwt, login: true, instead: "auth: [{jwt: ...}]"},
+		"ldap-auth":            login("auth: [{forward: {url: ...}}]"),
+		"mtls-auth":            login("auth: [{mtls: {}}]"),
+		"openid-connect":       login("auth: [{jwt: ...}] for bearer tokens, or auth: [{login: ...}] for a login page"),
+		"hmac-auth":            login(""),
+		"jwt-signer":           login(""),
+		"ldap-auth-advanced":   login(""),
+		"oauth2":               login(""),
+		"oauth2-introspection": login("auth: [{introspect: ...}]"),
+		"header-cert-auth":     login(""), "key-auth-enc": login(""), "vault-auth": login(""), "session": login(""),
 
 		"canary": {instead: "split"},
 	}

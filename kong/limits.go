@@ -39,7 +39,14 @@ func (w window) rate() *routetable.Rate {
 
 // name returns the end of a limit's name, such as -per-second or -per-30s.
 func (w window) name() string {
-	known := map[time.Duration]string{time.Second: "second", time.Minute: "minute", time.Hour: "hour", day: "day", 31 * day: "month", 366 * day: "year"}[w.of]
+	known := map[time.Duration]string{
+		time.Second: "second",
+		time.Minute: "minute",
+		time.Hour:   "hour",
+		day:         "day",
+		31 * day:    "month",
+		366 * day:   "year",
+	}[w.of]
 	return "-per-" + cmp.Or(known, fmt.Sprintf("%ds", int64(w.of/time.Second)))
 }
 
@@ -67,7 +74,8 @@ type rateLimiting struct {
 // meshgw need no such store.
 func redisAdvice() advice {
 	a := advice{"error_message": "", "fault_tolerant": "", "sync_rate": "", "redis": ""}
-	for _, name := range []string{"host", "port", "password", "username", "ssl", "ssl_verify", "server_name", "timeout", "database"} {
+	names := []string{"host", "port", "password", "username", "ssl", "ssl_verify", "server_name", "timeout", "database"}
+	for _, name := range names {
 		a["redis_"+name] = ""
 	}
 	return a
@@ -83,7 +91,14 @@ func (i *importer) readLimiting(a *action, p *plugin) (*limiting, error) {
 	for _, w := range []struct {
 		n  float64
 		of time.Duration
-	}{{c.Second, time.Second}, {c.Minute, time.Minute}, {c.Hour, time.Hour}, {c.Day, day}, {c.Month, 31 * day}, {c.Year, 366 * day}} {
+	}{
+		{c.Second, time.Second},
+		{c.Minute, time.Minute},
+		{c.Hour, time.Hour},
+		{c.Day, day},
+		{c.Month, 31 * day},
+		{c.Year, 366 * day},
+	} {
 		if w.n > 0 {
 			l.windows = append(l.windows, window{int64(math.Ceil(min(w.n, 1e12))), w.of})
 		}
@@ -117,7 +132,10 @@ func (i *importer) advancedLimiting(a *action, p *plugin) error {
 		return err
 	}
 	known := redisAdvice()
-	for _, name := range []string{"dictionary_name", "disable_penalty", "error_code", "lock_dictionary_name", "namespace", "retry_after_jitter_max", "strategy", "window_type", "compound_identifier", "throttling"} {
+	for _, name := range []string{
+		"dictionary_name", "disable_penalty", "error_code", "lock_dictionary_name", "namespace",
+		"retry_after_jitter_max", "strategy", "window_type", "compound_identifier", "throttling",
+	} {
 		known[name] = ""
 	}
 	if err := i.rejectUnknown(c.Rest, known); err != nil {
@@ -128,7 +146,9 @@ func (i *importer) advancedLimiting(a *action, p *plugin) error {
 	}
 	l := &limiting{by: cmp.Or(c.Identifier, "consumer"), header: c.HeaderName, hidden: c.Hidden}
 	for n, size := range c.WindowSize {
-		if size < 1 || size > 1e9 || c.Limit[n] < 1 || c.Limit[n] > 1e12 {
+		hasWrongSize := size < 1 || size > 1e9
+		hasWrongLimit := c.Limit[n] < 1 || c.Limit[n] > 1e12
+		if hasWrongSize || hasWrongLimit {
 			return errors.New("its windows are not valid in meshgw")
 		}
 		l.windows = append(l.windows, window{int64(c.Limit[n]), time.Duration(size) * time.Second})

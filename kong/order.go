@@ -116,7 +116,7 @@ func (o *order) resolve(a, b *rule) {
 		x.closed = true
 		x.ambiguous = true
 		o.noteClosed(b.object, " to some requests", "they also match route "+a.title+", Kong does not define which of the two gets them, and these accept different clients")
-	case a.path.partialSegment != "" && !x.cannotStrip(): // the same as in Kong
+	case a.path.partialSegment != "" && !x.cannotStrip(): // x treats these paths as Kong does
 	case a.path.partialSegment != "":
 		x.closed = true
 		o.noteClosed(a.object, " to paths that continue the last segment, as /a-x does for /a", "in Kong they match this route, but in meshgw they would match the more open route "+b.title+"; if they belong there, delete route "+a.title+"-closed-for-"+b.title)
@@ -144,7 +144,11 @@ func (o *order) resolve(a, b *rule) {
 // change the path in the same way.
 func (r *rule) sameEffect(o *rule) bool {
 	alike := r.takenFromPath() == o.takenFromPath()
-	return r.action == o.action && !r.ambiguous && (r.closed || (alike && (r.path.kind == exactly) == (o.path.kind == exactly)))
+	if r.action != o.action || r.ambiguous {
+		return false
+	}
+	areEquallyExact := (r.path.kind == exactly) == (o.path.kind == exactly)
+	return r.closed || (alike && areEquallyExact)
 }
 
 // add adds x, which is a with more conditions, unless an equal rule exists.
@@ -159,7 +163,13 @@ func (o *order) add(a, x *rule) {
 func contestedHosts(a, b *rule) (hosts []string) {
 	first := b.comparePrecedence(a) <= 0
 	for _, h := range hostsOrAny(b.hosts) {
-		if slices.ContainsFunc(hostsOrAny(a.hosts), func(g string) bool { return (h == g && first) || (h != g && isWithin(h, g)) }) {
+		beats := func(g string) bool {
+			if h == g {
+				return first
+			}
+			return isWithin(h, g)
+		}
+		if slices.ContainsFunc(hostsOrAny(a.hosts), beats) {
 			hosts = append(hosts, h)
 		}
 	}
@@ -169,9 +179,11 @@ func contestedHosts(a, b *rule) (hosts []string) {
 // replace removes from b the requests that x matches, because both would have the same
 // precedence in meshgw.
 func (o *order) replace(b, x *rule) {
-	if b.path.kind == byPrefix && len(x.path.text) > len(b.path.text) && len(b.path.text) > 1 { // x is for /a/ and b for /a
+	if b.path.kind == byPrefix && len(x.path.text) > len(b.path.text) && len(b.path.text) > 1 {
+		// Here x is for /a/, and b is for /a.
 		at := *b
-		at.hosts, at.path = x.hosts, exactPath(b.path.text)
+		at.hosts = x.hosts
+		at.path = exactPath(b.path.text)
 		o.queue = append(o.queue, &at)
 	}
 	methods := slices.DeleteFunc(slices.Clone(b.methods), func(m string) bool { return slices.Contains(x.methods, m) })
@@ -181,7 +193,9 @@ func (o *order) replace(b, x *rule) {
 		rest.methods = methods
 		o.queue = append(o.queue, &rest)
 	}
-	hosts := slices.DeleteFunc(slices.Clone(hostsOrAny(b.hosts)), func(h string) bool { return slices.Contains(hostsOrAny(x.hosts), h) })
+	hosts := slices.DeleteFunc(slices.Clone(hostsOrAny(b.hosts)), func(h string) bool {
+		return slices.Contains(hostsOrAny(x.hosts), h)
+	})
 	b.superseded = len(hosts) == 0
 	if len(b.hosts) > 0 {
 		b.hosts = hosts

@@ -37,7 +37,8 @@ func originsOf(origin string) (all []string) {
 		plain = rest
 		schemes = []string{"http://", "https://"}
 	} else if at := strings.Index(plain, "://"); at >= 0 {
-		plain, schemes = plain[at+3:], []string{plain[:at+3]}
+		schemes = []string{plain[:at+3]}
+		plain = plain[at+3:]
 	}
 	names := []string{plain}
 	if any := anyLabels.FindString(plain); any != "" {

@@ -13,9 +13,10 @@ type path struct {
 	kind pathKind
 	text string
 
-	start          string // constant start of all paths that match
-	re             *regexp.Regexp
-	literal        int    // for a pattern: the length of its constant start, which gives it precedence in meshgw
+	start string // constant start of all paths that match
+	re    *regexp.Regexp
+	// literal is the length of a pattern's constant start, which gives the pattern precedence in meshgw.
+	literal        int
 	partialSegment string // set for the paths that only Kong's prefix matches: /a for /ab
 }
 
@@ -37,7 +38,8 @@ func patternPath(text string) path {
 	p.re, _ = regexp.Compile("^(?:" + text + ")$")
 	if bare, err := regexp.Compile(text); err == nil {
 		start, _ := bare.LiteralPrefix()
-		p.start, p.literal = start, len(start)
+		p.start = start
+		p.literal = len(start)
 	}
 	return p
 }
@@ -51,7 +53,8 @@ const anchor = `\A`
 func (p path) anchored() path {
 	p.text = anchor + p.text
 	if p.literal > 0 {
-		p.text, p.literal = anchor+p.text, 0 // the regexp compiler ignores a single anchor
+		p.text = anchor + p.text // the regexp compiler ignores a single anchor
+		p.literal = 0
 	}
 	return p
 }
@@ -115,7 +118,10 @@ func (p path) partialOverlaps(o path) bool {
 		return strings.HasPrefix(p.partialSegment, strings.TrimRight(o.text, "/")+"/") || p.matches(o.text)
 	}
 	rest, longer := strings.CutPrefix(o.start, p.partialSegment)
-	return (!longer && strings.HasPrefix(p.partialSegment, o.start)) || (longer && (rest == "" || rest[0] != '/'))
+	if !longer {
+		return strings.HasPrefix(p.partialSegment, o.start)
+	}
+	return rest == "" || rest[0] != '/'
 }
 
 // and returns a condition for the paths that match both p and o. It may match more of p's
@@ -125,7 +131,9 @@ func (p path) and(o path, within bool) path {
 	switch {
 	case p.kind != byPrefix:
 		return p
-	case o.kind == exactly, o.kind == byPrefix && len(o.text) > len(p.text), o.kind == byPattern && strings.HasPrefix(o.start, p.text):
+	case o.kind == exactly,
+		o.kind == byPrefix && len(o.text) > len(p.text),
+		o.kind == byPattern && strings.HasPrefix(o.start, p.text):
 		return o
 	case o.kind == byPrefix:
 		return p

@@ -7,7 +7,8 @@ import "slices"
 func orderPatterns(rules []*rule) {
 	patterns := slices.DeleteFunc(slices.Clone(rules), func(r *rule) bool { return r.path.kind != byPattern })
 	slices.SortStableFunc(patterns, func(a, b *rule) int { return a.rank.compare(b.rank) }) // lowest priority first
-	later := make([][]*rule, len(patterns))                                                 // for each pattern, those that it must precede
+	// later has, for each pattern, the patterns that it must precede.
+	later := make([][]*rule, len(patterns))
 	x := newIndex()
 	inOrder := true
 	for n, r := range patterns {

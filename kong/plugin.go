@@ -42,7 +42,8 @@ func (i *importer) apply(a *action, p *plugin) error {
 	isBesideKeys := known.login && i.plugins.inForce("key-auth", a.route, nil) != nil
 	if known.convert == nil || isBesideKeys {
 		if i.isOneOfSeveralLogins(a, p) {
-			i.note(a.object, "plugin %s is an alternative to key-auth and is not imported%s", p.Name, strings.TrimSuffix(": "+known.instead, ": "))
+			hint := strings.TrimSuffix(": "+known.instead, ": ")
+			i.note(a.object, "plugin %s is an alternative to key-auth and is not imported%s", p.Name, hint)
 			return nil
 		}
 		if isBesideKeys {
@@ -71,7 +72,10 @@ func (i *importer) isOneOfSeveralLogins(a *action, p *plugin) bool {
 		return known && decode(followAlias(&config), &name, "anonymous") == nil && name != ""
 	}
 	keys := i.plugins.inForce("key-auth", a.route, nil)
-	return i.kinds[p.Name].login && keys != nil && anonymous(p) && anonymous(keys)
+	if !i.kinds[p.Name].login || keys == nil {
+		return false
+	}
+	return anonymous(p) && anonymous(keys)
 }
 
 // read decodes the configuration of a plugin into c.
@@ -107,7 +111,8 @@ func (i *importer) ipRestriction(a *action, p *plugin) error {
 	if (c.Status != 0 && c.Status != 403) || c.Message != "" {
 		i.note(a.object, "ip-restriction: rejected clients get 403; to change the text, use error_pages: [{on: [denied], body: ...}]")
 	}
-	allow, deny := append(c.Allow, c.Whitelist...), append(c.Deny, c.Blacklist...)
+	allow := append(c.Allow, c.Whitelist...)
+	deny := append(c.Deny, c.Blacklist...)
 	if len(allow)+len(deny) == 0 {
 		return errors.New("it has neither allow nor deny")
 	}

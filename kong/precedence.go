@@ -39,12 +39,15 @@ func (d *document) plugins() *plugins {
 			first.duplicate = true
 			continue
 		}
-		all.byScope[at], names[p.Name] = p, true
+		all.byScope[at] = p
+		names[p.Name] = true
 		if c := p.scope.consumer; c != nil {
-			all.consumerSpecific[p.Name], all.consumers[c] = true, true
+			all.consumerSpecific[p.Name] = true
+			all.consumers[c] = true
 		}
 		if g := p.scope.group; g != nil {
-			all.consumerSpecific[p.Name], all.groups[g] = true, true
+			all.consumerSpecific[p.Name] = true
+			all.groups[g] = true
 		}
 	}
 	all.names = slices.SortedFunc(maps.Keys(names), func(a, b string) int {
@@ -56,7 +59,8 @@ func (d *document) plugins() *plugins {
 // executionOrder returns the position of a plugin among those whose order matters.
 func executionOrder(name string) int {
 	return slices.Index([]string{
-		"cors", "jwt", "key-auth", "ip-restriction", "request-size-limiting", "acl", "rate-limiting", "rate-limiting-advanced", "request-transformer", "response-transformer", "redirect", "request-termination",
+		"cors", "jwt", "key-auth", "ip-restriction", "request-size-limiting", "acl", "rate-limiting",
+		"rate-limiting-advanced", "request-transformer", "response-transformer", "redirect", "request-termination",
 	}, name)
 }
 
@@ -93,9 +97,15 @@ func scopesOf(r *route, c *consumer) []scope {
 		return of
 	}
 	return slices.Concat(
-		[]scope{{consumer: c, route: r, service: s}}, by(scope{route: r, service: s}),
-		[]scope{{consumer: c, route: r}, {consumer: c, service: s}}, by(scope{route: r}), by(scope{service: s}),
-		all[:1], []scope{{consumer: c}}, by(scope{}), all[1:],
+		[]scope{{consumer: c, route: r, service: s}},
+		by(scope{route: r, service: s}),
+		[]scope{{consumer: c, route: r}, {consumer: c, service: s}},
+		by(scope{route: r}),
+		by(scope{service: s}),
+		all[:1],
+		[]scope{{consumer: c}},
+		by(scope{}),
+		all[1:],
 	)
 }
 

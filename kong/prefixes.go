@@ -24,14 +24,18 @@ func partialSegmentRules(rules []*rule) (more []*rule) {
 			if longer[text] { // some of these requests go to r
 				at := *r
 				at.path = prefixPath(r.path.text + text)
-				more, pending = append(more, &at), append(pending, &at)
+				more = append(more, &at)
+				pending = append(pending, &at)
 			}
 		}
 		if r.isGuarded() {
 			rest := *r
-			rest.path = patternPath(regexp.QuoteMeta(r.path.text) + notBeginningWith(slices.Sorted(maps.Keys(longer)), true))
+			others := slices.Sorted(maps.Keys(longer))
+			rest.path = patternPath(regexp.QuoteMeta(r.path.text) + notBeginningWith(others, true))
 			rest.path.partialSegment = r.path.text
-			rest.approximate, rest.closed, rest.matchesWholePath = true, r.closed || r.approximate, false
+			rest.approximate = true
+			rest.closed = r.closed || r.approximate
+			rest.matchesWholePath = false
 			more = append(more, &rest)
 		}
 	}
@@ -46,7 +50,8 @@ func longerPrefixes(r *rule, others []*rule) map[string]bool {
 	slices.SortStableFunc(others, func(a, b *rule) int { return len(a.path.text) - len(b.path.text) })
 	for _, other := range others {
 		rest, within := strings.CutPrefix(other.path.text, r.path.text)
-		if other.path.kind != byPrefix || !within || rest == "" || rest[0] == '/' {
+		continuesSegment := within && rest != "" && rest[0] != '/'
+		if other.path.kind != byPrefix || !continuesSegment {
 			continue
 		}
 		behind := false
@@ -54,7 +59,10 @@ func longerPrefixes(r *rule, others []*rule) map[string]bool {
 			behind = behind || (text != rest && strings.HasPrefix(rest, text))
 		}
 		if !behind {
-			longer[rest] = longer[rest] || other.approximate || !covers(other, r) || kongPrefers(r, other)
+			longer[rest] = longer[rest] ||
+				other.approximate ||
+				!covers(other, r) ||
+				kongPrefers(r, other)
 		}
 	}
 	return longer
@@ -108,7 +116,8 @@ func notBeginningWith(texts []string, atBorder bool) string {
 // rule that gives it this path.
 func (o *order) addWithoutSlash(r *rule) {
 	text, cut := strings.CutSuffix(r.path.text, "/")
-	if r.superseded || r.approximate || r.path.kind != byPrefix || !cut || text == "" {
+	isDirectory := r.path.kind == byPrefix && cut && text != ""
+	if r.superseded || r.approximate || !isDirectory {
 		return
 	}
 	at := *r

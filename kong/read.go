@@ -33,8 +33,10 @@ func read(doc []byte) (*document, error) {
 		return nil, problemsOf(err)
 	}
 	switch major, _, _ := strings.Cut(d.Version, "."); {
-	case d.Version == "" && len(root.Content) > 0 && strings.HasPrefix(root.Content[0].Value, "//"): // in JSON
-		return nil, routetable.Problems{{Line: root.Content[0].Line, Column: 1, Message: "expected a key, got a comment: comments begin with #"}}
+	case d.Version == "" && len(root.Content) > 0 && strings.HasPrefix(root.Content[0].Value, "//"):
+		// The file is JSON that begins with a comment.
+		const message = "expected a key, got a comment: comments begin with #"
+		return nil, routetable.Problems{{Line: root.Content[0].Line, Column: 1, Message: message}}
 	case d.Version == "":
 		return nil, problemsOf(errors.New("no _format_version: expected a declarative file of Kong"))
 	case major != "1" && major != "2" && major != "3":
@@ -46,7 +48,8 @@ func read(doc []byte) (*document, error) {
 		}
 	}
 	if at := emptyObject(root); at != nil {
-		return nil, routetable.Problems{{Line: at.Line, Column: at.Column, Message: "expected a mapping, got nothing: remove this element of the list"}}
+		const message = "expected a mapping, got nothing: remove this element of the list"
+		return nil, routetable.Problems{{Line: at.Line, Column: at.Column, Message: message}}
 	}
 	if err := root.Decode(&d); err != nil {
 		return nil, problemsOf(err)
@@ -100,7 +103,9 @@ func emptyObject(n *yaml.Node) *yaml.Node {
 	for i, child := range n.Content {
 		if n.Kind == yaml.MappingNode && i%2 == 1 && isObjectList(followAlias(n.Content[i-1]).Value) {
 			list := followAlias(child)
-			at := slices.IndexFunc(list.Content, func(item *yaml.Node) bool { return followAlias(item).ShortTag() == "!!null" })
+			at := slices.IndexFunc(list.Content, func(item *yaml.Node) bool {
+				return followAlias(item).ShortTag() == "!!null"
+			})
 			if list.Kind == yaml.SequenceNode && at >= 0 {
 				return list.Content[at]
 			}
@@ -221,7 +226,8 @@ const notInFile = "not in the file: "
 func markReferences(n *yaml.Node) {
 	if n.Kind == yaml.MappingNode {
 		for i := 0; i+1 < len(n.Content); i += 2 {
-			if key := n.Content[i]; holdsReference(n.Content[i+1]) && key.Value != "tags" && !strings.HasPrefix(key.Value, notInFile) {
+			key := n.Content[i]
+			if holdsReference(n.Content[i+1]) && key.Value != "tags" && !strings.HasPrefix(key.Value, notInFile) {
 				marked := *key
 				marked.Value = notInFile + key.Value
 				n.Content[i] = &marked
@@ -236,7 +242,9 @@ func markReferences(n *yaml.Node) {
 func holdsReference(n *yaml.Node) bool {
 	n = followAlias(n)
 	if n.Kind == yaml.SequenceNode {
-		return slices.ContainsFunc(n.Content, func(item *yaml.Node) bool { return followAlias(item).Kind == yaml.ScalarNode && holdsReference(item) })
+		return slices.ContainsFunc(n.Content, func(item *yaml.Node) bool {
+			return followAlias(item).Kind == yaml.ScalarNode && holdsReference(item)
+		})
 	}
 	return n.Kind == yaml.ScalarNode && externalReferences.MatchString(n.Value)
 }

@@ -13,7 +13,8 @@ type Note struct {
 	Object string // the object it is about; KIND/NAME for objects of the result, such as route/orders
 	Text   string
 	Closed bool // requests get 503 because of this
-	InFile bool // only a comment in the result, which says what to write there
+	// InFile means that the note is only a comment in the result, which says what to write there.
+	InFile bool
 }
 
 // String returns the note on one line.
@@ -41,7 +42,8 @@ func (r *report) add(n Note) {
 	if n.InFile { // the text has settings to copy
 		limit = len(n.Text)
 	}
-	n.Object, n.Text = line(n.Object, maxObject), line(n.Text, limit)
+	n.Object = line(n.Object, maxObject)
+	n.Text = line(n.Text, limit)
 	if r.seen == nil {
 		r.seen = map[Note]bool{}
 	}

@@ -33,7 +33,8 @@ func (d *document) resolve() {
 	x := d.index()
 	for _, s := range d.Services {
 		for n, r := range s.Routes {
-			r.to, r.title = s, cmp.Or(r.Name, s.title()+"-"+strconv.Itoa(n+1))
+			r.to = s
+			r.title = cmp.Or(r.Name, s.title()+"-"+strconv.Itoa(n+1))
 			d.Routes = append(d.Routes, r)
 		}
 		d.adopt(s.Plugins, scope{service: s})
@@ -134,7 +135,13 @@ func narrow[T any](s *scope, to **T, known map[string]*T, kind string, name refe
 }
 
 func (d *document) index() index {
-	x := index{map[string]*service{}, map[string]*route{}, map[string]*consumer{}, map[string]*consumerGroup{}, map[string]*upstream{}}
+	x := index{
+		services:  map[string]*service{},
+		routes:    map[string]*route{},
+		consumers: map[string]*consumer{},
+		groups:    map[string]*consumerGroup{},
+		upstreams: map[string]*upstream{},
+	}
 	for _, s := range d.Services {
 		put(x.services, s, s.ID, s.Name)
 		for _, r := range s.Routes {

@@ -73,7 +73,8 @@ func (i *importer) redirect(a *action, p *plugin) error {
 		return err
 	}
 	u, err := url.Parse(c.Location)
-	if err != nil || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || !slices.Contains([]int{301, 302, 303, 307, 308}, c.Status) {
+	isPlainURL := err == nil && u.Host != "" && u.RawQuery == "" && u.Fragment == ""
+	if !isPlainURL || !slices.Contains([]int{301, 302, 303, 307, 308}, c.Status) {
 		return errors.New("its location or status is not supported: a redirect has scheme, host, port and path")
 	}
 	to := &routetable.Redirect{Scheme: u.Scheme, Host: u.Hostname(), Status: c.Status}
@@ -102,7 +103,10 @@ func (i *importer) cors(a *action, p *plugin) error {
 	if err := i.read(p, &c); err != nil {
 		return err
 	}
-	i.noteUnknown(a, p, c.Rest, advice{"allow_origin_absent": "", "private_network": "response_headers: {set: {access-control-allow-private-network: \"true\"}}"})
+	i.noteUnknown(a, p, c.Rest, advice{
+		"allow_origin_absent": "",
+		"private_network":     "response_headers: {set: {access-control-allow-private-network: \"true\"}}",
+	})
 	to := &routetable.CORS{Origins: i.origins(a, c.Origins), Methods: c.Methods, Headers: c.Headers, ExposeHeaders: c.ExposedHeaders, Credentials: c.Credentials}
 	if len(to.Origins) == 0 {
 		return nil

@@ -55,7 +55,8 @@ func (r *rule) takenFromPath() string {
 
 // overlaps reports whether a request can match both rules, apart from the hosts.
 func (r *rule) overlaps(o *rule) bool {
-	if len(r.methods) > 0 && len(o.methods) > 0 && !slices.ContainsFunc(r.methods, func(m string) bool { return slices.Contains(o.methods, m) }) {
+	isShared := func(m string) bool { return slices.Contains(o.methods, m) }
+	if len(r.methods) > 0 && len(o.methods) > 0 && !slices.ContainsFunc(r.methods, isShared) {
 		return false
 	}
 	for _, h := range r.headers {
@@ -78,7 +79,11 @@ func valueFor(name string, headers []routetable.NameValue) (value string, there 
 // comparePrecedence orders rules of the same host by precedence in meshgw. A negative result
 // means that r gets the request.
 func (r *rule) comparePrecedence(o *rule) int {
-	return cmp.Or(r.path.comparePrecedence(o.path), min(len(o.methods), 1)-min(len(r.methods), 1), len(o.headers)-len(r.headers))
+	return cmp.Or(
+		r.path.comparePrecedence(o.path),
+		min(len(o.methods), 1)-min(len(r.methods), 1),
+		len(o.headers)-len(r.headers),
+	)
 }
 
 // and returns a rule with the action of r for the requests to hosts that match both rules.
@@ -93,7 +98,9 @@ func (r *rule) and(o *rule, hosts []string) *rule {
 	if len(r.methods) == 0 {
 		x.methods = o.methods
 	} else if len(o.methods) > 0 {
-		x.methods = slices.DeleteFunc(slices.Clone(r.methods), func(m string) bool { return !slices.Contains(o.methods, m) })
+		x.methods = slices.DeleteFunc(slices.Clone(r.methods), func(m string) bool {
+			return !slices.Contains(o.methods, m)
+		})
 	}
 	x.headers = slices.Clone(r.headers)
 	for _, h := range o.headers {
@@ -107,5 +114,7 @@ func (r *rule) and(o *rule, hosts []string) *rule {
 // cannotStrip reports whether strip_path has to remove the part that a pattern matches, which
 // meshgw cannot do.
 func (r *rule) cannotStrip() bool {
-	return !r.closed && r.path.kind == byPattern && !r.matchesWholePath && r.stripped != "" && r.to.Upstream != "" && !disabled(r.route.StripPath)
+	forwards := !r.closed && r.to.Upstream != ""
+	matchesPart := r.path.kind == byPattern && !r.matchesWholePath
+	return forwards && matchesPart && r.stripped != "" && !disabled(r.route.StripPath)
 }

@@ -17,8 +17,8 @@ import (
 // the path of the service in the endpoint URLs.
 type endpoint struct {
 	upstream routetable.Upstream // URLs without a path
-	path     string              // of the service
-	host     string              // Host header for the endpoints; empty = that of the client
+	path     string              // the path of the service
+	host     string              // the Host header for the endpoints; if empty, they get the client's header
 	made     map[string]string   // upstreams that were created, by path
 }
 
@@ -93,7 +93,8 @@ func (i *importer) upstream(e *endpoint, path string) string {
 	}
 	u := e.under(path)
 	if len(e.made) > 0 {
-		u.Name = i.names.upstreams.Take(u.Name + "-" + cmp.Or(strings.Trim(strings.ReplaceAll(path, "/", "-"), "-"), "root"))
+		suffix := strings.Trim(strings.ReplaceAll(path, "/", "-"), "-")
+		u.Name = i.names.upstreams.Take(u.Name + "-" + cmp.Or(suffix, "root"))
 	}
 	e.made[path] = u.Name
 	i.spec.Upstreams = append(i.spec.Upstreams, u)
@@ -107,7 +108,9 @@ func (s *service) readURL() (why string) {
 		if err != nil || u.Hostname() == "" {
 			return "expected a url such as http://shop:8080, got " + s.URL
 		}
-		s.Protocol, s.Host, s.Path = u.Scheme, u.Hostname(), u.EscapedPath()
+		s.Protocol = u.Scheme
+		s.Host = u.Hostname()
+		s.Path = u.EscapedPath()
 		s.Port, _ = strconv.Atoi(u.Port())
 		if s.Port == 0 && (u.Scheme == "https" || u.Scheme == "grpcs") {
 			s.Port = 443
@@ -146,7 +149,8 @@ func (s *service) scheme() (scheme, protocol string) {
 // hostOf returns the Host header that Kong sends. It has no port if it is the default of
 // the scheme.
 func hostOf(host string, port int, scheme string) string {
-	if (scheme == "http" && port == 80) || (scheme == "https" && port == 443) {
+	isDefaultPort := (scheme == "http" && port == 80) || (scheme == "https" && port == 443)
+	if isDefaultPort {
 		if strings.Contains(host, ":") {
 			return "[" + host + "]"
 		}

@@ -83,8 +83,15 @@ func (i *importer) untransformed(about string, p *plugin, t *transformation) {
 	for _, step := range []struct {
 		name string
 		*edits
-	}{{"remove", &t.Remove}, {"rename", &t.Rename}, {"replace", &t.Replace}, {"add", &t.Add}, {"append", &t.Append}} {
-		for what, list := range map[string][]string{"querystring": step.Querystring, "body": step.Body, "json": step.JSON} {
+	}{
+		{"remove", &t.Remove},
+		{"rename", &t.Rename},
+		{"replace", &t.Replace},
+		{"add", &t.Add},
+		{"append", &t.Append},
+	} {
+		lists := map[string][]string{"querystring": step.Querystring, "body": step.Body, "json": step.JSON}
+		for what, list := range lists {
 			if len(list) > 0 {
 				ignored = append(ignored, step.name+"."+what)
 			}

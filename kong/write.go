@@ -30,7 +30,9 @@ func (i *importer) write(rules []*rule) {
 			routes[n].route.Match = append(routes[n].route.Match, r.match())
 			continue
 		}
-		to.Hosts, to.Match, to.Name = r.hosts, []routetable.Match{r.match()}, r.title
+		to.Hosts = r.hosts
+		to.Match = []routetable.Match{r.match()}
+		to.Name = r.title
 		if r.nameSuffix != "" || r.written {
 			to.Name = i.names.routes.Take(r.title + r.nameSuffix)
 		}
@@ -38,7 +40,8 @@ func (i *importer) write(rules []*rule) {
 		if r.closed {
 			i.shut(to)
 		}
-		place[key], routes = len(routes), append(routes, made{to, r.httpsOnly(), r})
+		place[key] = len(routes)
+		routes = append(routes, made{to, r.httpsOnly(), r})
 	}
 	for _, m := range routes {
 		simplify(m.route)
@@ -67,11 +70,14 @@ func (i *importer) shut(r *routetable.Route) {
 	if text != "" {
 		i.add(Note{Object: "route/" + r.Name, Text: "to open it, replace respond by " + text, InFile: true})
 	}
-	r.Upstream, r.Rewrite, r.Redirect, r.Respond = "", nil, nil, closed()
+	r.Upstream = ""
+	r.Rewrite = nil
+	r.Redirect = nil
+	r.Respond = closed()
 }
 
 func asJSON(setting any) string {
-	text, _ := json.Marshal(setting) // it has only texts and numbers
+	text, _ := json.Marshal(setting) // settings have only texts and numbers
 	return string(text)
 }
 
@@ -104,7 +110,7 @@ func simplify(r *routetable.Route) {
 // convert returns the route for a rule, without name, hosts and match.
 func (i *importer) convert(r *rule) *routetable.Route {
 	to := r.to
-	if r.closed && !r.routeClosed { // it only keeps requests from a more open route
+	if r.closed && !r.routeClosed { // the rule only keeps requests from a more open route
 		return &routetable.Route{}
 	}
 	if to.Upstream == "" {
@@ -135,7 +141,8 @@ func (i *importer) pathRewrite(r *rule, to *routetable.Route) (path string, pref
 	case r.path.kind == byPattern && taken != "" && r.matchesWholePath:
 		path = joinPath(r.servicePath, "", "")
 	case r.path.kind == byPrefix && taken != "":
-		prefix = new(cmp.Or(strings.TrimRight(joinPath(r.servicePath, strings.TrimRight(r.path.text, "/"), strings.TrimRight(taken, "/")), "/"), "/"))
+		joined := joinPath(r.servicePath, strings.TrimRight(r.path.text, "/"), strings.TrimRight(taken, "/"))
+		prefix = new(cmp.Or(strings.TrimRight(joined, "/"), "/"))
 	default:
 		before = r.servicePath
 		if taken != "" {
@@ -158,7 +165,8 @@ func joinPath(base, path, taken string) string {
 	rest := path[len(taken):]
 	before := strings.TrimRight(base, "/")
 	if rest == "" || path == "/" {
-		if before == "" || (strings.HasSuffix(path, "/") && (path != "/" || strings.HasSuffix(base, "/"))) {
+		keepsSlash := strings.HasSuffix(path, "/") && (path != "/" || strings.HasSuffix(base, "/"))
+		if before == "" || keepsSlash {
 			before += "/"
 		}
 		return before
@@ -172,7 +180,9 @@ func joinPath(base, path, taken string) string {
 // httpsOnly reports whether Kong redirects plain HTTP requests of this route.
 func (r *rule) httpsOnly() bool {
 	has := func(protocol string) bool { return slices.Contains(r.route.Protocols, protocol) }
-	return (has("https") && !has("http")) || (has("grpcs") && !has("grpc")) || (has("wss") && !has("ws"))
+	return (has("https") && !has("http")) ||
+		(has("grpcs") && !has("grpc")) ||
+		(has("wss") && !has("ws"))
 }
 
 // toHTTPS returns the route for the plain HTTP requests of a route that needs HTTPS.
