@@ -79,12 +79,18 @@ func (i *importer) toService(a *action, s *service) {
 	switch {
 	case a.route.PreserveHost, up.host == "":
 	case up.host == perTargetHost:
-		i.note("upstream/"+up.upstream.Name, "endpoints get the Host header of the client instead of their own name; to change it, use rewrite: {host: NAME} of the routes")
+		i.note(
+			"upstream/"+up.upstream.Name,
+			"endpoints get the Host header of the client instead of their own name; to change it, use rewrite: {host: NAME} of the routes",
+		)
 	default:
 		a.to.Rewrite = &routetable.Rewrite{Host: up.host}
 	}
 	if a.route.PathHandling == "v1" {
-		i.note(a.object, "path_handling v1 is not supported: the paths of service and request are joined as in v0, with one slash")
+		i.note(
+			a.object,
+			"path_handling v1 is not supported: the paths of service and request are joined as in v0, with one slash",
+		)
 	}
 }
 
@@ -96,7 +102,11 @@ func (i *importer) checkUnresolved() {
 		case i.kinds[p.Name].harmless:
 			i.note("plugin/"+p.Name, "not imported: its %s is not in the file", p.scope.missing)
 		case len(i.doc.Info.LookupTags) > 0 || p.scope.consumer != nil || strings.HasPrefix(p.scope.missing, "consumer"):
-			i.note("plugin/"+p.Name, "not imported: its %s is not in the file, and it applies only there", p.scope.missing)
+			i.note(
+				"plugin/"+p.Name,
+				"not imported: its %s is not in the file, and it applies only there",
+				p.scope.missing,
+			)
 		default:
 			why := "plugin " + p.Name + " is for " + p.scope.missing + ", which is not in the file: it could be for this route"
 			i.closeAllReasons = append(i.closeAllReasons, why)

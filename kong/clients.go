@@ -49,18 +49,32 @@ func (i *importer) keyAuth(a *action, p *plugin) error {
 	}
 	about := i.noteObject(a, p)
 	if c.InQuery || c.InBody {
-		i.note(about, "key-auth: keys are accepted only in the header %s, not in query or body", strings.Join(c.Names, ", "))
+		i.note(
+			about,
+			"key-auth: keys are accepted only in the header %s, not in query or body",
+			strings.Join(c.Names, ", "),
+		)
 	}
 	if c.Anonymous != "" {
-		i.note(about, "key-auth: requests without a key get 401 instead of becoming anonymous consumer %s; to accept them, remove auth", c.Anonymous)
+		i.note(
+			about,
+			"key-auth: requests without a key get 401 instead of becoming anonymous consumer %s; to accept them, remove auth",
+			c.Anonymous,
+		)
 	}
 	if !c.OnPreflight {
-		i.note(about, "key-auth: run_on_preflight is not supported: OPTIONS requests need a key, except preflight requests of a route with cors")
+		i.note(
+			about,
+			"key-auth: run_on_preflight is not supported: OPTIONS requests need a key, except preflight requests of a route with cors",
+		)
 	}
 	for _, name := range c.Names {
 		a.to.Auth = append(a.to.Auth, routetable.Auth{APIKey: &routetable.APIKey{Header: name}})
 	}
-	a.to.RequestHeaders = &routetable.HeaderOps{Set: map[string]string{"x-consumer-username": "${tenant.name}"}, Remove: identityFields()}
+	a.to.RequestHeaders = &routetable.HeaderOps{
+		Set:    map[string]string{"x-consumer-username": "${tenant.name}"},
+		Remove: identityFields(),
+	}
 	if c.Hide {
 		a.to.RequestHeaders.Remove = append(slices.Clone(c.Names), a.to.RequestHeaders.Remove...)
 	}
@@ -136,7 +150,10 @@ func (i *importer) limitConsumers(a *action) {
 	case len(admitted) == 0:
 		i.closeRoute(a, "it allows no consumer with an API key")
 	case len(admitted) > maxTenants:
-		i.closeRoute(a, "it allows more consumers than a route can have tenants; split the route, or use auth: [{forward: {url: ...}}]")
+		i.closeRoute(
+			a,
+			"it allows more consumers than a route can have tenants; split the route, or use auth: [{forward: {url: ...}}]",
+		)
 	}
 	for _, c := range admitted {
 		a.to.Tenants = append(a.to.Tenants, i.tenants[c])
@@ -158,7 +175,12 @@ func (i *importer) admits(a *action, c *consumer) bool {
 		switch name {
 		case "rate-limiting", "rate-limiting-advanced":
 			if i.tenantLimits[c] != p || a.keyClaim != "" {
-				i.note(about, "its own %s for %s is not imported: limits of a tenant apply to all routes", name, a.object)
+				i.note(
+					about,
+					"its own %s for %s is not imported: limits of a tenant apply to all routes",
+					name,
+					a.object,
+				)
 			}
 		case "request-transformer", "response-transformer", "cors", "request-size-limiting":
 			i.note(about, "its own %s for %s is not imported: the settings for all clients apply", name, a.object)

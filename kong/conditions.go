@@ -24,7 +24,10 @@ func (i *importer) rules(a *action) (all []*rule) {
 	}
 	unsaid := i.hosts(&first)
 	if len(r.Sources)+len(r.Destinations) > 0 {
-		i.note(a.object, "not imported: sources and destinations are not supported as conditions; to filter client addresses, use allow and deny")
+		i.note(
+			a.object,
+			"not imported: sources and destinations are not supported as conditions; to filter client addresses, use allow and deny",
+		)
 		first.approximate = true
 	}
 	headers := i.headers(&first)
@@ -143,7 +146,11 @@ func (i *importer) headers(r *rule) [][]routetable.NameValue {
 		var next [][]routetable.NameValue
 		for _, before := range all {
 			for _, value := range values {
-				header := routetable.NameValue{Name: name, Value: value, IgnoreCase: strings.ToLower(value) != strings.ToUpper(value)}
+				header := routetable.NameValue{
+					Name:       name,
+					Value:      value,
+					IgnoreCase: strings.ToLower(value) != strings.ToUpper(value),
+				}
 				next = append(next, append(slices.Clone(before), header))
 				if len(next) > maxRules {
 					return next
@@ -171,7 +178,11 @@ func (i *importer) path(r *rule, path string) {
 	clean, err := canonical.AppendPath(nil, []byte(path))
 	isPlain := path[0] == '/' && !strings.ContainsAny(path, `\|{}[]^`)
 	if err != nil || !isPlain || !isPath(string(clean)) {
-		i.note(r.object, "path %s is not imported: expected a path that begins with /, or a pattern that begins with ~", path)
+		i.note(
+			r.object,
+			"path %s is not imported: expected a path that begins with /, or a pattern that begins with ~",
+			path,
+		)
 		r.path = prefixPath(literalStart(path))
 		r.approximate = true
 		return

@@ -37,33 +37,62 @@ func upstreamAdvice() advice {
 func fileAdvice() advice {
 	const login = "routes that need such credentials answer 503"
 	return advice{
-		"_transform": "", "_workspace": "", "_konnect": "", "_sync_version": "", "_comment": "", "_ignore": "",
-		"workspaces": "", "tags": "", "parameters": "", "clustering_data_planes": "", "licenses": "", "sessions": "", "service_packages": "",
-		"certificates":    "listen.https.certificates in the settings of the nodes",
-		"snis":            "listen.https.certificates in the settings of the nodes",
-		"ca_certificates": "tls: {ca: FILE} of the upstreams, or listen.https.client_ca in the settings of the nodes",
-		"acme_storage":    "listen.https.certificates in the settings of the nodes",
-		"vaults":          "write the values themselves: the file does not contain those of a vault",
-		"rbac_roles":      "admin.token in the settings of the nodes",
-		"rbac_users":      "admin.token in the settings of the nodes",
-		"keys":            "auth: [{jwt: {jwks: FILE or URL}}] of the routes", "key_sets": "auth: [{jwt: {jwks: FILE or URL}}] of the routes",
-		"basicauth_credentials": login, "hmacauth_credentials": login, "oauth2_credentials": login, "oauth2_tokens": login,
-		"oauth2_authorization_codes": login, "mtls_auth_credentials": login, "keyauth_enc_credentials": login,
-		"partials": "", "plugins_partials": "", "custom_plugins": "", "cloned_plugins": "", "custom_entities": "",
+		"_transform":                 "",
+		"_workspace":                 "",
+		"_konnect":                   "",
+		"_sync_version":              "",
+		"_comment":                   "",
+		"_ignore":                    "",
+		"workspaces":                 "",
+		"tags":                       "",
+		"parameters":                 "",
+		"clustering_data_planes":     "",
+		"licenses":                   "",
+		"sessions":                   "",
+		"service_packages":           "",
+		"certificates":               "listen.https.certificates in the settings of the nodes",
+		"snis":                       "listen.https.certificates in the settings of the nodes",
+		"ca_certificates":            "tls: {ca: FILE} of the upstreams, or listen.https.client_ca in the settings of the nodes",
+		"acme_storage":               "listen.https.certificates in the settings of the nodes",
+		"vaults":                     "write the values themselves: the file does not contain those of a vault",
+		"rbac_roles":                 "admin.token in the settings of the nodes",
+		"rbac_users":                 "admin.token in the settings of the nodes",
+		"keys":                       "auth: [{jwt: {jwks: FILE or URL}}] of the routes",
+		"key_sets":                   "auth: [{jwt: {jwks: FILE or URL}}] of the routes",
+		"basicauth_credentials":      login,
+		"hmacauth_credentials":       login,
+		"oauth2_credentials":         login,
+		"oauth2_tokens":              login,
+		"oauth2_authorization_codes": login,
+		"mtls_auth_credentials":      login,
+		"keyauth_enc_credentials":    login,
+		"partials":                   "",
+		"plugins_partials":           "",
+		"custom_plugins":             "",
+		"cloned_plugins":             "",
+		"custom_entities":            "",
 	}
 }
 
 func consumerAdvice() advice {
 	const login = "routes that need such credentials answer 503"
 	return advice{
-		"basicauth_credentials": login, "hmacauth_credentials": login, "oauth2_credentials": login, "mtls_auth_credentials": login,
-		"keyauth_enc_credentials": login, "type": "",
+		"basicauth_credentials":   login,
+		"hmacauth_credentials":    login,
+		"oauth2_credentials":      login,
+		"mtls_auth_credentials":   login,
+		"keyauth_enc_credentials": login,
+		"type":                    "",
 	}
 }
 
 // pluginAdvice is for the fields that all plugins have besides config.
 func pluginAdvice() advice {
-	return advice{"ordering": "meshgw has a fixed order", "condition": "the plugin applies to all requests of its routes", "partials": "meshgw needs no redis"}
+	return advice{
+		"ordering":  "meshgw has a fixed order",
+		"condition": "the plugin applies to all requests of its routes",
+		"partials":  "meshgw needs no redis",
+	}
 }
 
 // describeUnknown adds notes for the remaining fields that have advice. It returns a description of

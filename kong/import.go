@@ -117,7 +117,11 @@ func (i *importer) findUnused() {
 // isServed reports whether Kong serves HTTP requests with this route.
 func (i *importer) isServed(r *route) bool {
 	if !areForHTTP(r.Protocols) {
-		i.note("route/"+r.title, "not imported: it is for %s, but meshgw forwards only HTTP", strings.Join(r.Protocols, ", "))
+		i.note(
+			"route/"+r.title,
+			"not imported: it is for %s, but meshgw forwards only HTTP",
+			strings.Join(r.Protocols, ", "),
+		)
 		return false
 	}
 	return r.to == nil || !disabled(r.to.Enabled)
@@ -129,7 +133,13 @@ func (i *importer) closeInvalid() {
 		r := &i.spec.Routes[n]
 		if mistakes := routetable.ValidateObject(r).Err(); mistakes != nil {
 			i.noteClosed("route/"+r.Name, "", mistakes.Error())
-			*r = routetable.Route{Name: r.Name, Hosts: r.Hosts, Match: r.Match, Listeners: r.Listeners, Respond: closed()}
+			*r = routetable.Route{
+				Name:      r.Name,
+				Hosts:     r.Hosts,
+				Match:     r.Match,
+				Listeners: r.Listeners,
+				Respond:   closed(),
+			}
 		}
 	}
 }
@@ -150,5 +160,15 @@ func (i *importer) acceptWholePathPatterns() {
 func closed() *routetable.Respond { return &routetable.Respond{Status: 503, Body: "not imported\n"} }
 
 func lists() map[string]struct{} {
-	return map[string]struct{}{"services": {}, "routes": {}, "upstreams": {}, "targets": {}, "consumers": {}, "consumer_groups": {}, "plugins": {}, "acls": {}, "keyauth_credentials": {}}
+	return map[string]struct{}{
+		"services":            {},
+		"routes":              {},
+		"upstreams":           {},
+		"targets":             {},
+		"consumers":           {},
+		"consumer_groups":     {},
+		"plugins":             {},
+		"acls":                {},
+		"keyauth_credentials": {},
+	}
 }

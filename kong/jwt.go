@@ -60,7 +60,11 @@ func (i *importer) jwt(a *action, p *plugin) error {
 	hasOtherOwner := func(s *jwtSecret) bool { return s.owner != first.owner }
 	if slices.ContainsFunc(i.doc.jwtSecrets, hasOtherOwner) || first.owner.Username == "" {
 		a.to.RequestHeaders.Remove = append(a.to.RequestHeaders.Remove, "x-consumer-username")
-		i.note(i.noteObject(a, p), "jwt: services do not get x-consumer-username; they can read the claim %s of the token", c.KeyClaim)
+		i.note(
+			i.noteObject(a, p),
+			"jwt: services do not get x-consumer-username; they can read the claim %s of the token",
+			c.KeyClaim,
+		)
 	} else {
 		a.to.RequestHeaders.Set = map[string]string{"x-consumer-username": first.owner.Username}
 	}
@@ -79,7 +83,9 @@ func (c *jwtConfig) check() error {
 	case c.MaxExpiration > 0:
 		return errors.New("maximum_expiration is not supported")
 	case c.KeyClaim == "" || c.KeyClaim == "kid":
-		return errors.New("its key_claim_name is not a claim of the token, so meshgw cannot check the key; " + withoutKeyHint)
+		return errors.New(
+			"its key_claim_name is not a claim of the token, so meshgw cannot check the key; " + withoutKeyHint,
+		)
 	}
 	return nil
 }
@@ -88,7 +94,9 @@ func (c *jwtConfig) check() error {
 func (i *importer) checkOneSecret() error {
 	all := i.doc.jwtSecrets
 	if len(all) == 0 {
-		return errors.New("no consumer in the file has jwt_secrets; use auth: [{jwt: {jwks: FILE or URL, algorithms: [RS256]}}], or secret in place of jwks")
+		return errors.New(
+			"no consumer in the file has jwt_secrets; use auth: [{jwt: {jwks: FILE or URL, algorithms: [RS256]}}], or secret in place of jwks",
+		)
 	}
 	differsFromFirst := func(s *jwtSecret) bool {
 		return s.Secret != all[0].Secret || s.algorithm() != all[0].algorithm()
@@ -98,15 +106,21 @@ func (i *importer) checkOneSecret() error {
 		unknown := i.describeUnknown("", s.Rest, advice{notInFile + "secret": "", notInFile + "rsa_public_key": ""})
 		switch {
 		case !slices.Contains([]string{"HS256", "HS384", "HS512"}, s.algorithm()):
-			return errors.New("a consumer has a public key; put the keys in a key set, and use auth: [{jwt: {jwks: FILE or URL, algorithms: [" + s.algorithm() + "]}}]")
+			return errors.New(
+				"a consumer has a public key; put the keys in a key set, and use auth: [{jwt: {jwks: FILE or URL, algorithms: [" + s.algorithm() + "]}}]",
+			)
 		case len(unknown) > 0:
 			return errors.New("in jwt_secrets, " + strings.Join(unknown, ", ") + renderHint)
 		case s.Secret == "" && !isElsewhere:
 			return errors.New("one of the jwt_secrets lacks its secret, which Kong would generate")
 		case s.Key == "":
-			return errors.New("one of the jwt_secrets lacks its key, which Kong would generate: add the key that your tokens have, and import again; " + withoutKeyHint)
+			return errors.New(
+				"one of the jwt_secrets lacks its key, which Kong would generate: add the key that your tokens have, and import again; " + withoutKeyHint,
+			)
 		case len(all) > 1 && (isElsewhere || differsFromFirst(s)):
-			return errors.New("the consumers have different secrets; for each of them, add {jwt: {secret: secret:NAME, issuer: KEY, algorithms: [HS256]}} to auth")
+			return errors.New(
+				"the consumers have different secrets; for each of them, add {jwt: {secret: secret:NAME, issuer: KEY, algorithms: [HS256]}} to auth",
+			)
 		}
 	}
 	return nil
@@ -119,22 +133,37 @@ func (i *importer) noteJWT(about string, c *jwtConfig, name string) {
 	if c.IsBase64 {
 		flags += " --base64"
 	}
-	i.note("secret/"+name, "before you apply the routes, save the secret in the jwt_secrets of consumer %s as FILE, and run: meshgw secret put %s FILE %s",
-		first.owner.title(), name, flags)
+	i.note(
+		"secret/"+name,
+		"before you apply the routes, save the secret in the jwt_secrets of consumer %s as FILE, and run: meshgw secret put %s FILE %s",
+		first.owner.title(),
+		name,
+		flags,
+	)
 	if weakness := auth.SharedSecret(first.Secret).Weakness(); weakness != "" && first.Secret != "" {
 		i.note("secret/"+name, "%s", weakness)
 	}
 	if len(c.Parameters)+len(c.Cookies) > 0 || len(c.Headers) > 1 {
-		i.note(about, "jwt: tokens are accepted only in the header Authorization, not in the query, cookies or other headers")
+		i.note(
+			about,
+			"jwt: tokens are accepted only in the header Authorization, not in the query, cookies or other headers",
+		)
 	}
 	if !slices.Contains(c.Verified, "exp") {
 		i.note(about, "jwt: a token must have the claim exp, and is rejected once it has expired")
 	}
 	if c.Anonymous != "" {
-		i.note(about, "jwt: requests without a token get 401 instead of becoming anonymous consumer %s; to accept them, remove auth", c.Anonymous)
+		i.note(
+			about,
+			"jwt: requests without a token get 401 instead of becoming anonymous consumer %s; to accept them, remove auth",
+			c.Anonymous,
+		)
 	}
 	if !c.OnPreflight {
-		i.note(about, "jwt: run_on_preflight is not supported: OPTIONS requests need a token, except preflight requests of a route with cors")
+		i.note(
+			about,
+			"jwt: run_on_preflight is not supported: OPTIONS requests need a token, except preflight requests of a route with cors",
+		)
 	}
 }
 

@@ -173,7 +173,11 @@ func (i *importer) limit(a *action, p *plugin, l *limiting) error {
 			key = "claim:" + a.keyClaim
 		}
 		if l.by == "consumer-group" {
-			i.note(i.noteObject(a, p), "%s: each consumer has the limit for itself, in Kong its group shares it", p.Name)
+			i.note(
+				i.noteObject(a, p),
+				"%s: each consumer has the limit for itself, in Kong its group shares it",
+				p.Name,
+			)
 		}
 	case "ip":
 		key = "client_ip"
@@ -192,7 +196,12 @@ func (i *importer) limit(a *action, p *plugin, l *limiting) error {
 	}
 	for _, w := range l.windows {
 		if len(a.to.Limits) >= maxLimits {
-			i.note(a.object, "%s: a route can have %d rates at most: those with the longest windows are not imported", p.Name, maxLimits)
+			i.note(
+				a.object,
+				"%s: a route can have %d rates at most: those with the longest windows are not imported",
+				p.Name,
+				maxLimits,
+			)
 			break
 		}
 		name, isNew := i.limitName(p, scope+w.name(), key)

@@ -29,7 +29,13 @@ func (i *importer) inKongsOrder(rules []*rule) ([]*rule, error) {
 	orderPatterns(rules)
 	rules = append(rules, partialSegmentRules(rules)...)
 	slices.SortStableFunc(rules, func(a, b *rule) int { return width(a.hosts) - width(b.hosts) })
-	o := &order{importer: i, index: newIndex(), added: map[string]bool{}, queue: rules, ruleLimit: len(rules) + maxAdded}
+	o := &order{
+		importer:  i,
+		index:     newIndex(),
+		added:     map[string]bool{},
+		queue:     rules,
+		ruleLimit: len(rules) + maxAdded,
+	}
 	o.resolveAll(len(rules))
 	for _, r := range slices.Clone(o.queue) {
 		o.addWithoutSlash(r)
@@ -115,20 +121,36 @@ func (o *order) resolve(a, b *rule) {
 	case undecided:
 		x.closed = true
 		x.ambiguous = true
-		o.noteClosed(b.object, " to some requests", "they also match route "+a.title+", Kong does not define which of the two gets them, and these accept different clients")
+		o.noteClosed(
+			b.object,
+			" to some requests",
+			"they also match route "+a.title+", Kong does not define which of the two gets them, and these accept different clients",
+		)
 	case a.path.partialSegment != "" && !x.cannotStrip(): // x treats these paths as Kong does
 	case a.path.partialSegment != "":
 		x.closed = true
-		o.noteClosed(a.object, " to paths that continue the last segment, as /a-x does for /a", "in Kong they match this route, but in meshgw they would match the more open route "+b.title+"; if they belong there, delete route "+a.title+"-closed-for-"+b.title)
+		o.noteClosed(
+			a.object,
+			" to paths that continue the last segment, as /a-x does for /a",
+			"in Kong they match this route, but in meshgw they would match the more open route "+b.title+"; if they belong there, delete route "+a.title+"-closed-for-"+b.title,
+		)
 	case a.approximate:
 		x.closed = true
-		o.noteClosed(b.object, " to some requests", "they may be for route "+a.title+", which has stricter access rules")
+		o.noteClosed(
+			b.object,
+			" to some requests",
+			"they may be for route "+a.title+", which has stricter access rules",
+		)
 	case x.cannotStrip() && !b.moreOpenThan(a):
 		o.note(b.object, "gets requests that route %s gets in Kong: they match both", a.title)
 		return
 	case x.cannotStrip():
 		x.closed = true
-		o.noteClosed(a.object, " to some requests", "they also match route "+b.title+", and meshgw cannot strip their path")
+		o.noteClosed(
+			a.object,
+			" to some requests",
+			"they also match route "+b.title+", and meshgw cannot strip their path",
+		)
 	}
 	x.nameSuffix = "-before-" + b.title
 	if x.closed && !a.closed {

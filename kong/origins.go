@@ -50,7 +50,11 @@ func originsOf(origin string) (all []string) {
 	for _, scheme := range schemes {
 		for _, name := range names {
 			o := strings.ToLower(scheme + strings.ReplaceAll(name, `\.`, "."))
-			r := &routetable.Route{Name: "r", Respond: &routetable.Respond{Status: 200}, CORS: &routetable.CORS{Origins: []string{o}}}
+			r := &routetable.Route{
+				Name:    "r",
+				Respond: &routetable.Respond{Status: 200},
+				CORS:    &routetable.CORS{Origins: []string{o}},
+			}
 			if routetable.ValidateObject(r).Err() == nil {
 				all = append(all, o)
 			}

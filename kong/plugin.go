@@ -47,7 +47,9 @@ func (i *importer) apply(a *action, p *plugin) error {
 			return nil
 		}
 		if isBesideKeys {
-			return errors.New("it asks for credentials besides a key, but any one method of auth is enough here; use auth: [{forward: {url: ...}}] to check both")
+			return errors.New(
+				"it asks for credentials besides a key, but any one method of auth is enough here; use auth: [{forward: {url: ...}}] to check both",
+			)
 		}
 		if known.instead != "" {
 			return errors.New(errUnknown.Error() + "; use " + known.instead)
@@ -109,7 +111,10 @@ func (i *importer) ipRestriction(a *action, p *plugin) error {
 		return err
 	}
 	if (c.Status != 0 && c.Status != 403) || c.Message != "" {
-		i.note(a.object, "ip-restriction: rejected clients get 403; to change the text, use error_pages: [{on: [denied], body: ...}]")
+		i.note(
+			a.object,
+			"ip-restriction: rejected clients get 403; to change the text, use error_pages: [{on: [denied], body: ...}]",
+		)
 	}
 	allow := append(c.Allow, c.Whitelist...)
 	deny := append(c.Deny, c.Blacklist...)
@@ -157,7 +162,10 @@ func (i *importer) sizeLimiting(a *action, p *plugin) error {
 		return errors.New("its size is not valid in meshgw")
 	}
 	if c.Require {
-		i.note(a.object, "require_content_length is not supported: bodies of unknown length are accepted up to the same size")
+		i.note(
+			a.object,
+			"require_content_length is not supported: bodies of unknown length are accepted up to the same size",
+		)
 	}
 	a.to.MaxBody = new(routetable.Bytes(c.Size * unit))
 	return i.rejectUnknown(c.Rest, nil)

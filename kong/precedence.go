@@ -24,7 +24,12 @@ type place struct {
 }
 
 func (d *document) plugins() *plugins {
-	all := &plugins{byScope: map[place]*plugin{}, consumerSpecific: map[string]bool{}, consumers: map[*consumer]bool{}, groups: map[*consumerGroup]bool{}}
+	all := &plugins{
+		byScope:          map[place]*plugin{},
+		consumerSpecific: map[string]bool{},
+		consumers:        map[*consumer]bool{},
+		groups:           map[*consumerGroup]bool{},
+	}
 	names := map[string]bool{}
 	for _, p := range d.Plugins {
 		if disabled(p.Enabled) || !areForHTTP(p.Protocols) {

@@ -68,7 +68,9 @@ func parse(doc []byte) (*yaml.Node, error) {
 		return nil, errors.New("expected a mapping with _format_version, services, routes and the like")
 	}
 	if valueOf(file.Content[0], "apiVersion") != nil {
-		return nil, errors.New("this is a Kubernetes object: import the text that a ConfigMap has below data, or what deck gateway dump writes")
+		return nil, errors.New(
+			"this is a Kubernetes object: import the text that a ConfigMap has below data, or what deck gateway dump writes",
+		)
 	}
 	if err := in.Decode(&next); !errors.Is(err, io.EOF) {
 		return nil, errors.New("expected one YAML document, got several: Kong reads only the first")
@@ -216,7 +218,9 @@ func withoutTemplates(doc []byte) []byte { return templates.ReplaceAll(doc, []by
 // externalReferences matches references to values outside of the file: templates, secrets in a
 // vault, variables of a shell such as $KEY and ${KEY}, and whole values that are to be replaced,
 // such as %KEY% and <your key>.
-var externalReferences = regexp.MustCompile(templateValue + `|\{vault://|\{\{|\$\{|(?:^|[\s:/@=])\$[A-Za-z_]|^%+[A-Z][A-Z0-9_]*%+$|^<[A-Za-z_ -]+>$`)
+var externalReferences = regexp.MustCompile(
+	templateValue + `|\{vault://|\{\{|\$\{|(?:^|[\s:/@=])\$[A-Za-z_]|^%+[A-Z][A-Z0-9_]*%+$|^<[A-Za-z_ -]+>$`,
+)
 
 // notInFile is put before the key of such a reference. So the field is unknown to its type
 // and gets into Rest, and the reference is not taken for the value.

@@ -107,7 +107,13 @@ func (i *importer) cors(a *action, p *plugin) error {
 		"allow_origin_absent": "",
 		"private_network":     "response_headers: {set: {access-control-allow-private-network: \"true\"}}",
 	})
-	to := &routetable.CORS{Origins: i.origins(a, c.Origins), Methods: c.Methods, Headers: c.Headers, ExposeHeaders: c.ExposedHeaders, Credentials: c.Credentials}
+	to := &routetable.CORS{
+		Origins:       i.origins(a, c.Origins),
+		Methods:       c.Methods,
+		Headers:       c.Headers,
+		ExposeHeaders: c.ExposedHeaders,
+		Credentials:   c.Credentials,
+	}
 	if len(to.Origins) == 0 {
 		return nil
 	}
@@ -115,7 +121,10 @@ func (i *importer) cors(a *action, p *plugin) error {
 		to.Methods = []string{"GET", "HEAD", "PUT", "PATCH", "POST", "DELETE", "OPTIONS"}
 	}
 	if slices.Contains(to.Origins, "*") && c.Credentials {
-		i.note(a.object, "cors: credentials need a list of origins: write them to cors.origins and set credentials: true")
+		i.note(
+			a.object,
+			"cors: credentials need a list of origins: write them to cors.origins and set credentials: true",
+		)
 		to.Credentials = false
 	}
 	if len(to.Headers) == 0 { // by default Kong allows all headers that the browser asks for

@@ -53,10 +53,18 @@ func (i *importer) locate(s *service) (*endpoint, string) {
 	}
 	name := i.names.upstreams.Take(title)
 	object := "upstream/" + name
-	u := routetable.Upstream{Name: name, Protocol: protocol, Timeouts: i.timeouts(object, s), Retries: i.retries(object, s)}
+	u := routetable.Upstream{
+		Name:     name,
+		Protocol: protocol,
+		Timeouts: i.timeouts(object, s),
+		Retries:  i.retries(object, s),
+	}
 	if disabled(s.TLSVerify) && scheme == "https" {
 		u.TLS = &routetable.UpstreamTLS{InsecureSkipVerify: true}
-		i.note(object, "tls_verify: false became tls.insecure_skip_verify, which accepts every certificate; to verify with your own CA, use tls: {ca: FILE} instead")
+		i.note(
+			object,
+			"tls_verify: false became tls.insecure_skip_verify, which accepts every certificate; to verify with your own CA, use tls: {ca: FILE} instead",
+		)
 	}
 	e := &endpoint{path: s.Path, host: hostOf(s.Host, s.Port, scheme), made: map[string]string{}}
 	if from := i.balancers[s.Host]; from != nil {
@@ -195,5 +203,8 @@ func (i *importer) retries(object string, s *service) *routetable.Retries {
 	if n+1 > maxAttempts {
 		i.note(object, "retries are reduced to %d", maxAttempts-1)
 	}
-	return &routetable.Retries{Attempts: min(max(n, 0)+1, maxAttempts), On: []string{"connect_failure", "reset", "stalled"}}
+	return &routetable.Retries{
+		Attempts: min(max(n, 0)+1, maxAttempts),
+		On:       []string{"connect_failure", "reset", "stalled"},
+	}
 }

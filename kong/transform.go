@@ -108,7 +108,12 @@ func (i *importer) untransformed(about string, p *plugin, t *transformation) {
 
 // headerOps adds the header changes of t to before. Kong removes, renames, replaces
 // existing headers, adds missing ones, and appends.
-func (i *importer) headerOps(about string, p *plugin, t *transformation, before *routetable.HeaderOps) *routetable.HeaderOps {
+func (i *importer) headerOps(
+	about string,
+	p *plugin,
+	t *transformation,
+	before *routetable.HeaderOps,
+) *routetable.HeaderOps {
 	ops := routetable.HeaderOps{Set: map[string]string{}, Add: map[string]string{}}
 	if before != nil {
 		ops.Remove = slices.Clone(before.Remove)
@@ -122,7 +127,12 @@ func (i *importer) headerOps(about string, p *plugin, t *transformation, before 
 		}
 	}
 	for _, line := range t.Rename.Headers {
-		i.note(about, "%s: header %s is not renamed; if all requests have it, use set: {NEW: ${request.header.OLD}} and remove: [OLD]", p.Name, line)
+		i.note(
+			about,
+			"%s: header %s is not renamed; if all requests have it, use set: {NEW: ${request.header.OLD}} and remove: [OLD]",
+			p.Name,
+			line,
+		)
 	}
 	for _, line := range t.Replace.Headers {
 		if name, value := pair(line); i.editable(about, p, name, value) {

@@ -187,7 +187,12 @@ func (r *rule) httpsOnly() bool {
 
 // toHTTPS returns the route for the plain HTTP requests of a route that needs HTTPS.
 func (i *importer) toHTTPS(r *rule, of *routetable.Route) routetable.Route {
-	to := routetable.Route{Name: i.names.routes.Take(of.Name + "-to-https"), Hosts: of.Hosts, Match: of.Match, Listeners: []string{"http"}}
+	to := routetable.Route{
+		Name:      i.names.routes.Take(of.Name + "-to-https"),
+		Hosts:     of.Hosts,
+		Match:     of.Match,
+		Listeners: []string{"http"},
+	}
 	if status := r.route.RedirectHTTPS; slices.Contains([]int{301, 302, 307, 308}, status) {
 		to.Redirect = &routetable.Redirect{Scheme: "https", Status: status}
 	} else {
