@@ -20,7 +20,7 @@ type attackCase struct {
 	does   func(*attacker) error // over one connection; an error = it was closed
 	once   bool                  // else over a new connection when one has been closed
 	packed bool                  // many frames in a packet
-	alone  bool                  // it is done to nobody: what the attacker itself takes from the machine
+	alone  bool                  // the attack has no target, and measures only the attacker's own share of the machine
 }
 
 // attackCases are in the order in which they leave least to those that follow:
@@ -52,7 +52,8 @@ func (b *bench) abuse() error {
 		if err != nil {
 			return err
 		}
-		subjects, got = append(subjects, run), append(got, samples{})
+		subjects = append(subjects, run)
+		got = append(got, samples{})
 	}
 	for _, a := range attackCases() {
 		err := b.inTurn(subjects, func(i int) error { return b.beside(subjects[i], a, got[i], rate, length) })
@@ -61,11 +62,14 @@ func (b *bench) abuse() error {
 		}
 	}
 	for i, p := range b.peers {
-		table(fmt.Sprintf("%s: %d requests/s of others beside one client that abuses HTTP/2, %d rounds of %v", p.name, rate, b.rounds, length),
-			"it does", "p99 of others, ms", "to nothing", "failed", "memory more, MiB", "its connections that were closed")
+		title := fmt.Sprintf("%s: %d requests/s of others beside one client that abuses HTTP/2, %d rounds of %v", p.name, rate, b.rounds, length)
+		table(title,
+			"it does", "p99 of others, ms", "to nothing", "failed",
+			"memory more, MiB", "its connections that were closed")
 		for _, a := range attackCases() {
 			median := func(column string) float64 { return got[i].median(a.name, column) }
-			rowf("%s | %.2f | %s | %.0f | %.1f | %.0f", a.name, median("p99"), got[i].ratio(a.name, "p99", "nothing"), median("failed"), median("more"), median("closed"))
+			ratio := got[i].ratio(a.name, "p99", "nothing")
+			rowf("%s | %.2f | %s | %.0f | %.1f | %.0f", a.name, median("p99"), ratio, median("failed"), median("more"), median("closed"))
 		}
 	}
 	return nil

@@ -70,7 +70,7 @@ func (b *bench) busy(p *peer) error {
 		p.variant("alone", nil),
 		p.variant("in a mesh of ten busy nodes", func(s *setup) { s.Join = seedAddr }),
 	}
-	return b.latencyOf(subjects, 1000) // with more, the load's core is full
+	return b.latencyOf(subjects, 1000) // a higher rate would saturate the load generator's core
 }
 
 // meshgw is the peer of that name; nil where it is not to be measured.

@@ -115,7 +115,7 @@ func (b *bench) routeEdits(p *peer) (cluster, []change, error) {
 		partial.Delete = fmt.Sprintf("route/r%d-%d", last/10, last%10)
 		err := b.apply(nodes, "{}", partial)
 		if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusBadRequest {
-			return b.apply(nodes, objects.json(), asController) // as controllers do for an older node
+			return b.apply(nodes, objects.json(), asController) // controllers do the same for an older node
 		}
 		return err
 	}

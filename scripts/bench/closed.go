@@ -64,7 +64,8 @@ func (l *closedLoad) connect(addr string) error {
 	if err != nil {
 		return err
 	}
-	_, _ = file.Close(), c.Close()
+	_ = file.Close()
+	_ = c.Close()
 	if err := unix.SetNonblock(fd, true); err != nil {
 		return err
 	}

@@ -53,7 +53,9 @@ func writeTokens(dir string, e *extras) error {
 	encode := base64.RawURLEncoding.EncodeToString
 	var tokens []byte
 	for user := range manyUsers {
-		message := encode([]byte(`{"alg":"RS256","typ":"JWT","kid":"k"}`)) + "." + encode(fmt.Appendf(nil, claims, time.Now().Add(24*time.Hour).Unix(), user))
+		header := encode([]byte(`{"alg":"RS256","typ":"JWT","kid":"k"}`))
+		payload := encode(fmt.Appendf(nil, claims, time.Now().Add(24*time.Hour).Unix(), user))
+		message := header + "." + payload
 		sum := sha256.Sum256([]byte(message))
 		signature, err := rsa.SignPKCS1v15(nil, key, crypto.SHA256, sum[:])
 		if err != nil {
@@ -63,9 +65,10 @@ func writeTokens(dir string, e *extras) error {
 	}
 	e.Tokens = dir
 	keySet := fmt.Appendf(nil, `{"keys":[{"kty":"RSA","kid":"k","alg":"RS256","n":%q,"e":"AQAB"}]}`, encode(key.N.Bytes()))
+	publicPEM := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public})
 	return errors.Join(
 		os.WriteFile(filepath.Join(dir, "tokens"), tokens, 0o600),
 		os.WriteFile(filepath.Join(dir, "jwks.json"), keySet, 0o600),
-		os.WriteFile(filepath.Join(dir, "public.pem"), pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public}), 0o600),
+		os.WriteFile(filepath.Join(dir, "public.pem"), publicPEM, 0o600),
 	)
 }

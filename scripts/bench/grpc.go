@@ -62,8 +62,13 @@ func (b *bench) grpcOver(certificate, pair string) error {
 		return err
 	}
 	over := certificate != ""
-	return b.loadSubjects(append([]*process{direct}, subjects...), append([]*peer{{name: "direct"}}, proxies...), false,
-		[]way{{conns: 8, streams: 8, calls: "unary", tls: over}, {conns: 8, streams: 8, calls: "streaming", tls: over}}, b.reference())
+	all := append([]*process{direct}, subjects...)
+	allPeers := append([]*peer{{name: "direct"}}, proxies...)
+	ways := []way{
+		{conns: 8, streams: 8, calls: "unary", tls: over},
+		{conns: 8, streams: 8, calls: "streaming", tls: over},
+	}
+	return b.loadSubjects(all, allPeers, false, ways, b.reference())
 }
 
 // The addresses of the gRPC server.
@@ -114,7 +119,8 @@ func answers(p plan) error {
 
 // answerServer is a server that has every method.
 func answerServer(does grpc.StreamHandler, options ...grpc.ServerOption) *grpc.Server {
-	return grpc.NewServer(append(options, grpc.ForceServerCodec(answer(make([]byte, responseSize))), grpc.UnknownServiceHandler(does))...)
+	response := answer(make([]byte, responseSize))
+	return grpc.NewServer(append(options, grpc.ForceServerCodec(response), grpc.UnknownServiceHandler(does))...)
 }
 
 func answerAll(_ any, s grpc.ServerStream) error {
@@ -183,15 +189,15 @@ type caller struct {
 	request []byte
 
 	pending map[uint32]*call
-	took    []time.Duration // from each message to the end of its answer
+	took    []time.Duration // the time from each message to the end of its response
 	bad     int             // calls that ended otherwise than with status 0
 }
 
 // call is one that was begun.
 type call struct {
-	at       time.Time // of the last message
-	received int       // bytes since
-	closed   bool      // by us
+	at       time.Time // when the last message was sent
+	received int       // the bytes received since then
+	closed   bool      // the client has closed the call
 }
 
 // run makes calls until it is time, and sees all of them to their end.
@@ -218,9 +224,16 @@ func (c *caller) run() error {
 }
 
 func (c *caller) begin() error {
-	stream, err := c.open(false, hpack.HeaderField{Name: ":method", Value: "POST"}, hpack.HeaderField{Name: ":scheme", Value: c.scheme},
-		hpack.HeaderField{Name: ":path", Value: grpcMethod}, hpack.HeaderField{Name: ":authority", Value: c.Host},
-		hpack.HeaderField{Name: "content-type", Value: "application/grpc"}, hpack.HeaderField{Name: "user-agent", Value: "bench"}, hpack.HeaderField{Name: "te", Value: "trailers"})
+	stream, err := c.open(
+		false,
+		hpack.HeaderField{Name: ":method", Value: "POST"},
+		hpack.HeaderField{Name: ":scheme", Value: c.scheme},
+		hpack.HeaderField{Name: ":path", Value: grpcMethod},
+		hpack.HeaderField{Name: ":authority", Value: c.Host},
+		hpack.HeaderField{Name: "content-type", Value: "application/grpc"},
+		hpack.HeaderField{Name: "user-agent", Value: "bench"},
+		hpack.HeaderField{Name: "te", Value: "trailers"},
+	)
 	if err != nil {
 		return err
 	}
@@ -272,7 +285,9 @@ func (c *caller) received(frame http2.Frame) error {
 func (c *caller) ended(stream uint32, trailers []hpack.HeaderField) error {
 	call := c.pending[stream]
 	delete(c.pending, stream)
-	okay := slices.ContainsFunc(trailers, func(f hpack.HeaderField) bool { return f.Name == "grpc-status" && f.Value == "0" })
+	okay := slices.ContainsFunc(trailers, func(f hpack.HeaderField) bool {
+		return f.Name == "grpc-status" && f.Value == "0"
+	})
 	switch {
 	case !okay || !call.closed || call.received != 5+responseSize:
 		c.bad++

@@ -21,9 +21,9 @@ type http2Client struct {
 	framer  *http2.Framer
 	in      *bufio.Reader
 	out     *bufio.Writer
-	block   bytes.Buffer // of the encoder
+	block   bytes.Buffer // the output of the encoder
 	encoder *hpack.Encoder
-	last    uint32 // stream
+	last    uint32 // the ID of the last stream
 	scheme  string
 }
 
@@ -34,7 +34,8 @@ func dial(addr string, local net.Addr, secure bool, protocol string) (net.Conn, 
 	if !secure {
 		return d.Dial("tcp4", addr)
 	}
-	return tls.DialWithDialer(d, "tcp4", addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocol}}) // its certificate is ours
+	// The benchmark has made the certificate itself.
+	return tls.DialWithDialer(d, "tcp4", addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{protocol}})
 }
 
 func newHTTP2Client(addr string, local net.Addr, secure bool) (*http2Client, error) {
@@ -50,11 +51,14 @@ func newHTTP2Client(addr string, local net.Addr, secure bool) (*http2Client, err
 	c.framer.SetReuseFrames()
 	c.framer.ReadMetaHeaders = hpack.NewDecoder(4<<10, nil)
 	c.encoder = hpack.NewEncoder(&c.block)
-	const most = 1<<31 - 1 // so that no run needs more
+	const most = 1<<31 - 1 // a window so large that no run needs an update
 	_, _ = io.WriteString(c.out, http2.ClientPreface)
-	_ = c.framer.WriteSettings(http2.Setting{ID: http2.SettingEnablePush, Val: 0}, http2.Setting{ID: http2.SettingInitialWindowSize, Val: most})
+	_ = c.framer.WriteSettings(
+		http2.Setting{ID: http2.SettingEnablePush, Val: 0},
+		http2.Setting{ID: http2.SettingInitialWindowSize, Val: most},
+	)
 	_ = c.framer.WriteWindowUpdate(0, most-65535)
-	return c, c.out.Flush() // which has the errors of all that was written
+	return c, c.out.Flush() // Flush also reports the errors of the earlier writes
 }
 
 // open begins a stream.
@@ -64,7 +68,12 @@ func (c *http2Client) open(end bool, fields ...hpack.HeaderField) (stream uint32
 		_ = c.encoder.WriteField(f) // into memory
 	}
 	c.last += 2
-	return c.last, c.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: c.last, BlockFragment: c.block.Bytes(), EndStream: end, EndHeaders: true})
+	return c.last, c.framer.WriteHeaders(http2.HeadersFrameParam{
+		StreamID:      c.last,
+		BlockFragment: c.block.Bytes(),
+		EndStream:     end,
+		EndHeaders:    true,
+	})
 }
 
 // next returns the next frame that belongs to a stream, valid until the call after
@@ -94,7 +103,7 @@ func (c *http2Client) next() (http2.Frame, error) {
 				err = c.framer.WritePing(true, f.Data)
 			}
 		case *http2.RSTStreamFrame:
-			if f.ErrCode != http2.ErrCodeNo { // which follows an answer that did not wait for the whole request
+			if f.ErrCode != http2.ErrCodeNo { // NO_ERROR follows a response that did not wait for the whole request
 				err = fmt.Errorf("stream %d was reset: %v", f.StreamID, f.ErrCode)
 			}
 		case *http2.GoAwayFrame:
@@ -111,7 +120,10 @@ func (c *http2Client) next() (http2.Frame, error) {
 // ask begins a stream with a GET request.
 func (c *http2Client) ask(host, path string, more ...hpack.HeaderField) (stream uint32, err error) {
 	return c.open(true, append([]hpack.HeaderField{
-		{Name: ":method", Value: "GET"}, {Name: ":scheme", Value: c.scheme}, {Name: ":authority", Value: host}, {Name: ":path", Value: path},
+		{Name: ":method", Value: "GET"},
+		{Name: ":scheme", Value: c.scheme},
+		{Name: ":authority", Value: host},
+		{Name: ":path", Value: path},
 	}, more...)...)
 }
 

@@ -19,7 +19,7 @@ type idleClients struct {
 const (
 	mostIdle       = 9500 // HAProxy has two descriptors for each, and 20,000 are common
 	idleHandshakes = 3000
-	settled        = 5 * time.Second // until a process has given back what it needed only for a moment
+	settled        = 5 * time.Second // the wait until a process has released its temporary memory
 )
 
 func allIdleClients() []idleClients {
@@ -50,7 +50,8 @@ func (b *bench) memoryWith(i int, p *peer, clients idleClients, pair string) (be
 	time.Sleep(settled)
 	before = run.memory()
 	for k := range clients.n {
-		c, err := clients.connect(run, &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+k%8))}, 1) // ports of one address may not do
+		// One address may not have enough ports.
+		c, err := clients.connect(run, &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+k%8))}, 1)
 		if err != nil {
 			return 0, 0, fmt.Errorf("client %d: %w", k, err)
 		}

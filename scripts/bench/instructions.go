@@ -35,7 +35,8 @@ func (b *bench) instructionsOf(i int, p *peer) (http1, http2 float64, err error)
 	binary := p.binary
 	if p.name == "meshgw" { // valgrind has to be told of Go's stacks
 		binary = filepath.Join(b.dir, "meshgw")
-		if text, err := exec.CommandContext(b.ctx, "go", "build", "-pgo=auto", "-tags", "valgrind", "-o", binary, "./cmd/meshgw").CombinedOutput(); err != nil {
+		args := []string{"build", "-pgo=auto", "-tags", "valgrind", "-o", binary, "./cmd/meshgw"}
+		if text, err := exec.CommandContext(b.ctx, "go", args...).CombinedOutput(); err != nil {
 			return 0, 0, fmt.Errorf("build: %w: %s", err, text)
 		}
 	}
@@ -49,7 +50,15 @@ func (b *bench) instructionsOf(i int, p *peer) (http1, http2 float64, err error)
 		case "haproxy":
 			args = slices.DeleteFunc(args, func(arg string) bool { return arg == "-W" })
 		}
-		return append([]string{"GODEBUG=asyncpreemptoff=1", "valgrind", "-q", "--tool=callgrind", "--callgrind-out-file=" + s.Dir + "/callgrind.%p", binary}, args...), err
+		valgrind := []string{
+			"GODEBUG=asyncpreemptoff=1",
+			"valgrind",
+			"-q",
+			"--tool=callgrind",
+			"--callgrind-out-file=" + s.Dir + "/callgrind.%p",
+			binary,
+		}
+		return append(valgrind, args...), err
 	}
 	return b.countInstructions(&counted, i)
 }
@@ -61,7 +70,8 @@ func (b *bench) countInstructions(p *peer, i int) (http1, http2 float64, err err
 		return 0, 0, err
 	}
 	counts := [2]float64{}
-	for version, way := range [][]string{{"--h1", run.setup.URL("/1k")}, {"-m", "16", "http://" + run.setup.HTTP2 + "/1k"}} {
+	ways := [][]string{{"--h1", run.setup.URL("/1k")}, {"-m", "16", "http://" + run.setup.HTTP2 + "/1k"}}
+	for version, way := range ways {
 		load := append([]string{"h2load", "-c", "8", "-n", strconv.Itoa(countedRequests)}, way...)
 		if _, err := b.loader(load...); err != nil { // connections and pools are in place from here on
 			return 0, 0, err

@@ -55,7 +55,8 @@ func keyed(p plan) error {
 
 // addressOf returns the address for the request number i of a sender.
 func (p plan) addressOf(i int, due time.Duration) string {
-	const notice = 500 * time.Millisecond // so that no request is in flight at the node when it fails
+	// Clients avoid the node this long before it fails, so that no request is in flight there.
+	const notice = 500 * time.Millisecond
 	addrs := p.Addrs
 	if p.AvoidsLast && due > p.Warm-notice {
 		addrs = addrs[:len(addrs)-1]

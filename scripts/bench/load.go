@@ -20,7 +20,13 @@ func (b *bench) load(p *process, w way, script string, seconds int) (loadRun, er
 	case w.body == "64k":
 		return b.clientLoad("closed", p.plan(w.body), w, seconds)
 	}
-	args := []string{"wrk", "-t1", "-c", strconv.Itoa(w.conns), "--latency", "-d", strconv.Itoa(seconds) + "s", "-H", "Host: " + p.host}
+	args := []string{
+		"wrk", "-t1",
+		"-c", strconv.Itoa(w.conns),
+		"--latency",
+		"-d", strconv.Itoa(seconds) + "s",
+		"-H", "Host: " + p.host,
+	}
 	if script != "" {
 		args = append(args, "-s", script)
 	}
@@ -57,8 +63,13 @@ func (b *bench) clientLoad(client string, l plan, w way, seconds int) (run loadR
 }
 
 func (b *bench) h2load(p *process, w way, seconds int) (loadRun, error) {
-	text, err := b.loader("h2load", "-t", "1", "-c", strconv.Itoa(w.conns), "-m", strconv.Itoa(w.streams), "-D", strconv.Itoa(seconds),
-		"-H", ":authority: "+p.host, "http://"+p.setup.HTTP2+p.path+"/"+w.body)
+	text, err := b.loader("h2load",
+		"-t", "1",
+		"-c", strconv.Itoa(w.conns),
+		"-m", strconv.Itoa(w.streams),
+		"-D", strconv.Itoa(seconds),
+		"-H", ":authority: "+p.host,
+		"http://"+p.setup.HTTP2+p.path+"/"+w.body)
 	run := loadRun{Requests: number(text, `(\d+) succeeded`), Bad: number(text, `(\d+) failed`)}
 	run.Rate = run.Requests / float64(seconds)
 	if err == nil && run.Requests == 0 {

@@ -55,7 +55,7 @@ type bench struct {
 	redis    string  // the path of redis-server, or empty if it is not installed
 	results  results
 
-	backends []*process // of those that run
+	backends []*process // the running processes that are backends
 }
 
 func measure(ctx context.Context, args []string) error {
@@ -86,11 +86,35 @@ func measure(ctx context.Context, args []string) error {
 	b.heading(args)
 	for name := range strings.SplitSeq(*what, ",") {
 		step, ok := map[string]func() error{
-			"page": b.page, "workloads": b.workloads, "sizes": b.sizes, "plain": b.plain, "features": b.features, "tls": b.tls, "http2": b.http2, "grpc": b.grpc, "abuse": b.abuse, "latency": b.latency, "memory": b.memory,
-			"failover": b.failover, "hung": b.failoverRow, "reload": b.reloads, "scale": b.ofMeshgw(b.scale), "limits": b.ofMeshgw(b.limits), "seeing": b.ofMeshgw(b.observability),
-			"cores": b.ofMeshgw(b.cores), "busy": b.ofMeshgw(b.busy), "tail": b.ofMeshgw(b.tail), "instructions": b.instructions, "profile": b.profile,
-			"mesh": b.mesh, "sharedlimit": b.sharedLimit, "limitaccuracy": b.limitAccuracy, "regions": b.regions,
-			"routechange": b.routeChange, "small": b.smallRequests, "changes": b.changeCost,
+			"page":          b.page,
+			"workloads":     b.workloads,
+			"sizes":         b.sizes,
+			"plain":         b.plain,
+			"features":      b.features,
+			"tls":           b.tls,
+			"http2":         b.http2,
+			"grpc":          b.grpc,
+			"abuse":         b.abuse,
+			"latency":       b.latency,
+			"memory":        b.memory,
+			"failover":      b.failover,
+			"hung":          b.failoverRow,
+			"reload":        b.reloads,
+			"scale":         b.ofMeshgw(b.scale),
+			"limits":        b.ofMeshgw(b.limits),
+			"seeing":        b.ofMeshgw(b.observability),
+			"cores":         b.ofMeshgw(b.cores),
+			"busy":          b.ofMeshgw(b.busy),
+			"tail":          b.ofMeshgw(b.tail),
+			"instructions":  b.instructions,
+			"profile":       b.profile,
+			"mesh":          b.mesh,
+			"sharedlimit":   b.sharedLimit,
+			"limitaccuracy": b.limitAccuracy,
+			"regions":       b.regions,
+			"routechange":   b.routeChange,
+			"small":         b.smallRequests,
+			"changes":       b.changeCost,
 		}[name]
 		if !ok {
 			return fmt.Errorf("nothing is called %q", name)
@@ -108,7 +132,8 @@ func (b *bench) prepare(all []*peer, only, rivals string) error {
 	if runtime.NumCPU() < 2 {
 		return errors.New("two cores are needed: one for the proxy, one for the load")
 	}
-	if err := os.Setenv("OPENSSL_CONF", os.DevNull); err != nil { // this machine's OpenSSL settings may ask for keys that browsers do not
+	// This machine's OpenSSL settings may ask for keys that browsers do not.
+	if err := os.Setenv("OPENSSL_CONF", os.DevNull); err != nil {
 		return err
 	}
 	for _, load := range []string{"wrk", "h2load"} {
@@ -156,8 +181,15 @@ func (b *bench) withRivals() []*peer { return slices.Concat(b.peers, b.rivals) }
 
 // heading says what was measured where.
 func (b *bench) heading(args []string) {
-	fmt.Printf("%s, commit %s, %s, %d cores, Linux %s. `make bench BENCH='%s'`\n\n",
-		time.Now().Format(time.DateOnly), oneLine("git", "describe", "--always", "--dirty"), cpuModel(), runtime.NumCPU(), oneLine("uname", "-r"), strings.Join(args, " "))
+	fmt.Printf(
+		"%s, commit %s, %s, %d cores, Linux %s. `make bench BENCH='%s'`\n\n",
+		time.Now().Format(time.DateOnly),
+		oneLine("git", "describe", "--always", "--dirty"),
+		cpuModel(),
+		runtime.NumCPU(),
+		oneLine("uname", "-r"),
+		strings.Join(args, " "),
+	)
 	for _, p := range b.withRivals() {
 		fmt.Printf("- %s: %s\n", p.name, oneLine(p.binary, p.version...))
 	}

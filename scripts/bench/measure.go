@@ -70,17 +70,18 @@ func (b *bench) features() error { return b.loadAll(b.peers, true, b.ways(), b.r
 
 // http2 measures what a core can do for clients that speak HTTP/2.
 func (b *bench) http2() error {
-	return b.loadAll(b.peers, false, []way{{body: "1k", conns: 10, streams: 64}, {body: "1k", conns: 10, streams: 6}}, b.reference())
+	ways := []way{{body: "1k", conns: 10, streams: 64}, {body: "1k", conns: 10, streams: 6}}
+	return b.loadAll(b.peers, false, ways, b.reference())
 }
 
 // way is how a peer is loaded.
 type way struct {
 	body    string
 	conns   int
-	streams int // of each connection, at once, in HTTP/2; 0 = HTTP/1.1
+	streams int // the concurrent HTTP/2 streams of each connection; zero means HTTP/1.1
 	tls     bool
 	once    bool   // a connection for each request
-	calls   string // of gRPC: "unary" or "streaming"; empty = GET requests for body
+	calls   string // the kind of gRPC calls, "unary" or "streaming"; if empty, clients send GET requests for body
 }
 
 func (w way) String() string {
@@ -168,15 +169,26 @@ func (b *bench) throughputTable(got samples, peers []*peer, features bool, way w
 	if features {
 		kind = "features on"
 	}
-	table(fmt.Sprintf("%s, %v, %d rounds of %d s", kind, way, b.rounds, b.seconds),
-		"", "requests/s", "to "+ref, "CPU µs/request", "to "+ref, "p99 under full load, ms", "core of the load idle", "failed")
+	title := fmt.Sprintf("%s, %v, %d rounds of %d s", kind, way, b.rounds, b.seconds)
+	table(title,
+		"", "requests/s", "to "+ref, "CPU µs/request", "to "+ref,
+		"p99 under full load, ms", "core of the load idle", "failed")
 	for _, p := range peers {
 		p99 := fmt.Sprintf("%.1f", got.median(p.name, "p99"))
 		if way.streams > 0 && way.calls == "" {
 			p99 = "not told"
 		}
-		rowf("%s | %.0f | %s | %.1f | %s | %s | %.0f %% | %.0f", p.name, got.median(p.name, "rate"), got.ratio(p.name, "rate", ref),
-			got.median(p.name, "cpu"), got.ratio(p.name, "cpu", ref), p99, got.median(p.name, "idle"), got.median(p.name, "bad"))
+		rowf(
+			"%s | %.0f | %s | %.1f | %s | %s | %.0f %% | %.0f",
+			p.name,
+			got.median(p.name, "rate"),
+			got.ratio(p.name, "rate", ref),
+			got.median(p.name, "cpu"),
+			got.ratio(p.name, "cpu", ref),
+			p99,
+			got.median(p.name, "idle"),
+			got.median(p.name, "bad"),
+		)
 	}
 }
 
@@ -205,12 +217,22 @@ func (b *bench) latency() error { return b.latencyOf(b.peers, 3000) }
 
 func (b *bench) latencyOf(peers []*peer, rate float64) error {
 	got, err := b.latencies(peers, rate)
-	table(fmt.Sprintf("latency at %.0f requests/s, open loop, features on, 64 connections, %d rounds of %d s", rate, b.rounds, b.seconds),
+	title := fmt.Sprintf("latency at %.0f requests/s, open loop, features on, 64 connections, %d rounds of %d s", rate, b.rounds, b.seconds)
+	table(title,
 		"", "p50 ms", "p99 ms", "p99.9 ms", "p50 added ms", "p99 added ms", "of a core", "failed")
 	for _, name := range append([]string{"direct"}, names(peers)...) {
 		median := func(column string) float64 { return got.median(name, column) }
-		rowf("%s | %.2f | %.2f | %.2f | %.2f | %.2f | %.1f %% | %.0f", name, median("p50"), median("p99"), median("p999"),
-			median("p50")-got.median("direct", "p50"), median("p99")-got.median("direct", "p99"), median("cpu"), median("failed"))
+		rowf(
+			"%s | %.2f | %.2f | %.2f | %.2f | %.2f | %.1f %% | %.0f",
+			name,
+			median("p50"),
+			median("p99"),
+			median("p999"),
+			median("p50")-got.median("direct", "p50"),
+			median("p99")-got.median("direct", "p99"),
+			median("cpu"),
+			median("failed"),
+		)
 	}
 	return err
 }
@@ -226,11 +248,13 @@ func (b *bench) latencies(peers []*peer, rate float64) (samples, error) {
 
 // latencyRounds is latencies for peers that run, each as the subject of its index. It tells next whose turn it is.
 func (b *bench) latencyRounds(subjects []*process, peers []*peer, rate float64, next func(name string)) (samples, error) {
-	all, called := append([]*process{b.backends[0]}, subjects...), append([]string{"direct"}, names(peers)...)
+	all := append([]*process{b.backends[0]}, subjects...)
+	called := append([]string{"direct"}, names(peers)...)
 	got := samples{}
 	return got, b.inTurn(all, func(i int) error {
 		next(called[i])
-		length, before := time.Duration(b.seconds+1)*time.Second, all[i].cpu()
+		length := time.Duration(b.seconds+1) * time.Second
+		before := all[i].cpu()
 		core := watchCore(loadCore)
 		found, err := b.openLoad(all[i], rate, length, time.Second, nil)
 		_, stolen := core()
@@ -258,14 +282,22 @@ func (b *bench) failover() error {
 		name string
 		does syscall.Signal
 	}{{"killed", syscall.SIGKILL}, {"hung (accepts, never answers)", syscall.SIGSTOP}} {
-		table(fmt.Sprintf("one of three upstreams %s, %d requests/s, clients give up after 3 s, no HTTP health check", how.name, failoverRate),
+		title := fmt.Sprintf("one of three upstreams %s, %d requests/s, clients give up after 3 s, no HTTP health check", how.name, failoverRate)
+		table(title,
 			"", "failed of 20,000", "slowest answer ms", "last failure, s after", "kinds")
 		for i, p := range b.peers {
 			found, err := b.loseUpstream(i, p, how.does)
 			if err != nil {
 				return err
 			}
-			rowf("%s | %d | %.0f | %.1f | %s", p.name, found.Failed, found.Max, max(0, found.LastFailure-failoverLength.Seconds()/3), kinds(found.Kinds))
+			rowf(
+				"%s | %d | %.0f | %.1f | %s",
+				p.name,
+				found.Failed,
+				found.Max,
+				max(0, found.LastFailure-failoverLength.Seconds()/3),
+				kinds(found.Kinds),
+			)
 		}
 	}
 	return nil
@@ -284,7 +316,9 @@ func (b *bench) loseUpstream(i int, p *peer, signal syscall.Signal) (loaded, err
 		return loaded{}, err
 	}
 	time.Sleep(2 * time.Second) // checks have found all
-	return b.openLoad(run, failoverRate, failoverLength, 0, func() error { return b.backends[1].Process.Signal(signal) })
+	return b.openLoad(run, failoverRate, failoverLength, 0, func() error {
+		return b.backends[1].Process.Signal(signal)
+	})
 }
 
 func kinds(counts map[string]int) string {
@@ -298,7 +332,8 @@ func kinds(counts map[string]int) string {
 // reloads makes a peer take a changed configuration under load.
 func (b *bench) reloads() error {
 	const rate, length = 2000, 9 * time.Second
-	table(fmt.Sprintf("reload under %d requests/s, features on", rate), "", "failed", "idle connections closed", "worst before ms", "worst in the 2 s after ms")
+	title := fmt.Sprintf("reload under %d requests/s, features on", rate)
+	table(title, "", "failed", "idle connections closed", "worst before ms", "worst in the 2 s after ms")
 	for i, p := range b.peers {
 		run, err := b.launch(p, i, true, 1)
 		if err != nil {
@@ -309,7 +344,14 @@ func (b *bench) reloads() error {
 			return err
 		}
 		b.stopAll()
-		rowf("%s | %d | %d | %.1f | %.1f", p.name, found.Failed, found.IdleClosed, slices.Max(found.Worst[10:29]), slices.Max(found.Worst[30:50]))
+		rowf(
+			"%s | %d | %d | %.1f | %.1f",
+			p.name,
+			found.Failed,
+			found.IdleClosed,
+			slices.Max(found.Worst[10:29]),
+			slices.Max(found.Worst[30:50]),
+		)
 	}
 	return nil
 }
@@ -329,7 +371,10 @@ func (b *bench) cores(meshgw *peer) error {
 	if runtime.NumCPU() > 2 {
 		second = "2"
 	}
-	subjects := []*peer{meshgw.variant("one core", nil), meshgw.variant("two cores", func(s *setup) { s.Cores = proxyCore + "," + second })}
+	subjects := []*peer{
+		meshgw.variant("one core", nil),
+		meshgw.variant("two cores", func(s *setup) { s.Cores = proxyCore + "," + second }),
+	}
 	return b.loadAll(subjects, true, append(small(), way{body: "1k", conns: 512}), subjects[0].name)
 }
 

@@ -49,7 +49,8 @@ func members(p plan) error {
 		}
 		<-edits
 		route := routetable.Route{Name: "edited", Hosts: []string{fmt.Sprintf("e%d.example.com", n)}, Upstream: "up"}
-		edit, err := routes.Prepare(replica.Edit{Spec: &routetable.Spec{Routes: []routetable.Route{route}}, At: time.Now()})
+		spec := &routetable.Spec{Routes: []routetable.Route{route}}
+		edit, err := routes.Prepare(replica.Edit{Spec: spec, At: time.Now()})
 		if err == nil {
 			err = routes.Commit(edit)
 		}
@@ -69,7 +70,8 @@ func startMember(name, seed string, routes *replica.Store) (m *member, err error
 		report:  roster.Node{Name: name, Region: region, Weight: 100, StartedAt: 1, Phase: roster.Serving, Reports: roster.NewestReports, LimitMessages: roster.LimitPlans, Listeners: "http"},
 	}
 	cfg := gossip.Config{Name: name, ID: name, Region: region, Bind: "127.0.0.1:0", Seeds: []string{seed}}
-	if m.mesh, err = gossip.New(cfg, map[string]gossip.State{"nodes": m.reports, "routes": routes}, zerolog.Nop()); err != nil {
+	states := map[string]gossip.State{"nodes": m.reports, "routes": routes}
+	if m.mesh, err = gossip.New(cfg, states, zerolog.Nop()); err != nil {
 		return nil, err
 	}
 	if err := m.mesh.Listen(); err != nil {

@@ -21,7 +21,7 @@ func (b *bench) observability(meshgw *peer) error {
 	}
 	variant := func(name string, seen ...string) *peer {
 		p := meshgw.variant(name, nil)
-		p.binary = "sh" // to have the log in a file, as services have it
+		p.binary = "sh" // the shell sends the log to a file, as a service manager would
 		p.command = func(s *setup) ([]string, error) {
 			args, err := meshgwAgent(s)
 			return slices.Concat([]string{"-c", `exec "$@" 2>> "$0"`, s.Dir + "/log", meshgw.binary}, args, seen), err

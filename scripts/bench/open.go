@@ -23,7 +23,7 @@ import (
 // loaded is what the clients of an open load saw.
 type loaded struct {
 	Failed        int
-	Kinds         map[string]int // of failures
+	Kinds         map[string]int // the number of failures, by kind
 	IdleClosed    int            // connections that ended while nothing was asked
 	P50, P99, Max float64        // ms from when a request was due
 	P999          float64
@@ -48,14 +48,22 @@ const defaultPatience = 3 * time.Second
 
 func open(p plan) error {
 	runtime.GOMAXPROCS(4)  // the clock's thread sleeps in the kernel, and must not keep the others waiting
-	debug.SetGCPercent(-1) // its own collections would be the slowest thousandth
+	debug.SetGCPercent(-1) // the client's own collections would be the slowest thousandth
 	debug.SetMemoryLimit(256 << 20)
 	p.Patience = cmp.Or(p.Patience, defaultPatience)
-	l := &load{plan: p, request: p.request(), found: loaded{Kinds: map[string]int{}, Worst: make([]float64, int(p.Length/(100*time.Millisecond))+1)}}
+	worst := make([]float64, int(p.Length/(100*time.Millisecond))+1)
+	l := &load{
+		plan:    p,
+		request: p.request(),
+		found:   loaded{Kinds: map[string]int{}, Worst: worst},
+	}
 	l.run()
 	slices.Sort(l.took)
 	f := &l.found
-	f.P50, f.P99, f.P999, f.Max = quantile(l.took, .5), quantile(l.took, .99), quantile(l.took, .999), quantile(l.took, 1)
+	f.P50 = quantile(l.took, .5)
+	f.P99 = quantile(l.took, .99)
+	f.P999 = quantile(l.took, .999)
+	f.Max = quantile(l.took, 1)
 	return tell(f)
 }
 
@@ -129,7 +137,9 @@ func ended(c net.Conn) (closed bool) {
 	var b [1]byte
 	_ = raw.Control(func(fd uintptr) {
 		n, _, err := unix.Recvfrom(int(fd), b[:], unix.MSG_PEEK|unix.MSG_DONTWAIT)
-		closed = (n == 0 && err == nil) || (err != nil && !errors.Is(err, unix.EAGAIN))
+		isEOF := n == 0 && err == nil
+		hasFailed := err != nil && !errors.Is(err, unix.EAGAIN)
+		closed = isEOF || hasFailed
 	})
 	return closed
 }

@@ -39,7 +39,8 @@ func (b *bench) page() error {
 
 // peerTable begins a table with a column for each peer, to which peerRow adds rows.
 func (b *bench) peerTable() {
-	table(fmt.Sprintf("%d rounds of %d s; in brackets: to %s", b.rounds, b.seconds, b.reference()), append([]string{"1 KiB responses unless noted"}, names(b.peers)...)...)
+	title := fmt.Sprintf("%d rounds of %d s; in brackets: to %s", b.rounds, b.seconds, b.reference())
+	table(title, append([]string{"1 KiB responses unless noted"}, names(b.peers)...)...)
 }
 
 // memory and instructions print what the page has of them.
@@ -78,7 +79,8 @@ func (b *bench) loadRows(peers []*peer, features bool, rows []loadRow) error {
 		column := "rate"
 		format := thousands
 		if r.cpu {
-			column, format = "cpu", func(v float64) string { return fmt.Sprintf("%.0f µs", v) }
+			column = "cpu"
+			format = func(v float64) string { return fmt.Sprintf("%.0f µs", v) }
 		}
 		_ = b.peerRow(r.title, func(_ int, p *peer) (string, error) { // no cell fails
 			cell := format(got.median(p.name, column))
@@ -113,7 +115,8 @@ func (b *bench) latencyRow(rate float64) error {
 	if err != nil {
 		return err
 	}
-	return b.peerRow(fmt.Sprintf("latency at %s requests/s: p50, p99", thousands(rate)), func(_ int, p *peer) (string, error) {
+	title := fmt.Sprintf("latency at %s requests/s: p50, p99", thousands(rate))
+	return b.peerRow(title, func(_ int, p *peer) (string, error) {
 		return fmt.Sprintf("%.2f, %.1f ms", got.median(p.name, "p50"), got.median(p.name, "p99")), nil
 	})
 }
@@ -121,7 +124,8 @@ func (b *bench) latencyRow(rate float64) error {
 func (b *bench) memoryRows(pair string) error {
 	var failed []error
 	for _, clients := range allIdleClients() {
-		failed = append(failed, b.peerRow("memory of an idle connection, "+clients.name, func(i int, p *peer) (string, error) {
+		title := "memory of an idle connection, " + clients.name
+		failed = append(failed, b.peerRow(title, func(i int, p *peer) (string, error) {
 			var each []float64
 			for range clients.rounds {
 				before, after, err := b.memoryWith(i, p, clients, pair)
@@ -142,7 +146,8 @@ func (b *bench) failoverRow() error {
 		return thousands(float64(found.Failed)), err
 	}
 	unchecked := b.peerRow("one of three endpoints hung, no health check: failed of 20,000", failed)
-	return errors.Join(unchecked, b.peerRow("the same with a health check every second", func(i int, p *peer) (string, error) {
+	const title = "the same with a health check every second"
+	return errors.Join(unchecked, b.peerRow(title, func(i int, p *peer) (string, error) {
 		if p.name != "haproxy" && !strings.HasPrefix(p.name, "meshgw") { // nginx has no active health checks
 			return "", nil
 		}

@@ -24,14 +24,14 @@ func parts() map[string]func(plan) error {
 
 // A plan is what a part is told. Each uses the fields that concern it.
 type plan struct {
-	Addr, Host, Path string // of requests; a server listens at Addr
+	Addr, Host, Path string // the target of requests; a server listens at Addr
 	TLS              bool
 	Conns            int
 	Streams          int  // gRPC calls of each connection, at once
-	Stay             bool // such calls stay open until the end, with message after message
+	Stay             bool // the gRPC calls stay open until the end, with message after message
 	Rate             float64
 	Length           time.Duration
-	Warm             time.Duration // at the start, in which latency is not measured
+	Warm             time.Duration // the time at the start in which latency is not measured
 	Patience         time.Duration // how long a client of an open load waits for a response; zero means defaultPatience
 	Attack           string        // the name of an attackCase
 	Workload         string        // the name of a workload
@@ -60,7 +60,7 @@ func play(part func(plan) error, text string) error {
 
 // part is the command that plays a part.
 func (b *bench) part(name string, p plan) []string {
-	text, _ := json.Marshal(p) // it has no value that could fail
+	text, _ := json.Marshal(p) // a plan has no value that could fail
 	return []string{b.self, name, string(text)}
 }
 

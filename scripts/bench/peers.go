@@ -25,7 +25,7 @@ type setup struct {
 	Listen, Admin string
 	HTTP2         string // where HTTP/2 is spoken in clear: at Listen, but for nginx
 	Upstreams     []string
-	Dir           string // of its own
+	Dir           string // the peer's own directory
 	Hosts         []string
 	Prefixes      []string
 	Certificate   string // a file with key and certificate: TLS is spoken at Listen; empty = none is
@@ -33,7 +33,7 @@ type setup struct {
 	Unlimited     bool   // there is none after all; meshgw only
 	Checked       bool   // the upstreams are checked every 5 s; meshgw only
 	CheckedOften  bool   // the upstreams get an HTTP check every second, with a timeout of 1 s; meshgw and HAProxy only
-	Cores         string // that it runs on; empty = proxyCore
+	Cores         string // the cores that the peer runs on; if empty, it runs on proxyCore
 	GRPC          string // a gRPC server, for calls of grpcMethod; empty = none
 	FastProxy     bool   // Traefik uses its experimental proxy
 
@@ -41,7 +41,8 @@ type setup struct {
 	SecureListen string // where the workloads connect with TLS
 	Extras       extras
 
-	Node, Bind, Join string // of meshgw; empty = "bench", any port, a mesh of its own
+	// Node, Bind and Join apply to meshgw. If empty, they mean "bench", any port, and a mesh of its own.
+	Node, Bind, Join string
 }
 
 // Port is that of Listen.
@@ -93,12 +94,12 @@ type peer struct {
 	name      string
 	binary    string
 	version   []string
-	command   func(s *setup) ([]string, error) // after the binary
+	command   func(s *setup) ([]string, error) // returns the arguments that follow the binary
 	reload    func(s *setup, pid int) error    // makes it read its configuration again
 	vary      func(s *setup)                   // makes it another subject
-	script    string                           // of wrk, for its load; empty = none
-	grpc      bool                             // its template knows setup.GRPC
-	workloads bool                             // it has a template for the workloads
+	script    string                           // the wrk script for the peer's load, if any
+	grpc      bool                             // the peer's template knows setup.GRPC
+	workloads bool                             // the peer has a template for the workloads
 }
 
 func peers(meshgw, against, nginxPath string) []*peer {
@@ -145,11 +146,13 @@ func meshgwAgent(s *setup) ([]string, error) {
 		log = "0.01"
 	}
 	args := []string{
-		"agent", "--node", cmp.Or(s.Node, "bench"), "--data-dir", s.Dir + "/data", "--routes", path, "--http", s.Listen, "--admin", s.Admin,
+		"agent", "--node", cmp.Or(s.Node, "bench"), "--data-dir", s.Dir + "/data", "--routes", path,
+		"--http", s.Listen, "--admin", s.Admin,
 		"--bind", cmp.Or(s.Bind, "127.0.0.1:0"), "--rpc", "127.0.0.1:0", "--access-log", log, "--shed-cpu", "0",
 	}
 	if s.Certificate != "" {
-		args = append(args, "--http", "127.0.0.1:0", "--https", s.Listen, "--tls-cert", s.Certificate, "--tls-key", s.Certificate)
+		args = append(args, "--http", "127.0.0.1:0", "--https", s.Listen)
+		args = append(args, "--tls-cert", s.Certificate, "--tls-key", s.Certificate)
 	}
 	switch {
 	case s.Extras.Certificates != nil:
@@ -157,7 +160,8 @@ func meshgwAgent(s *setup) ([]string, error) {
 		args = append(args, "--config", settings)
 		err = errors.Join(err, writeErr)
 	case s.Service != nil:
-		args = append(args, "--https", s.SecureListen, "--tls-cert", s.Service.Certificate, "--tls-key", s.Service.Certificate)
+		args = append(args, "--https", s.SecureListen)
+		args = append(args, "--tls-cert", s.Service.Certificate, "--tls-key", s.Service.Certificate)
 	}
 	if s.Extras.Log {
 		args = append(args, "--access-log", "all", "--access-log-file", s.Dir+"/access.log")
@@ -200,13 +204,15 @@ func signalled(s syscall.Signal) func(*setup, int) error {
 }
 
 func caddyReload(s *setup, _ int) error {
-	return exec.Command("caddy", "reload", "--force", "--adapter", "caddyfile", "--config", s.Dir+"/Caddyfile", "--address", s.Admin).Run()
+	args := []string{"reload", "--force", "--adapter", "caddyfile", "--config", s.Dir + "/Caddyfile"}
+	return exec.Command("caddy", append(args, "--address", s.Admin)...).Run()
 }
 
 func touchTraefik(s *setup, _ int) error { return appendTo(s.Dir+"/traefik.yml", "# again\n") }
 
 func touchRoutes(s *setup, pid int) error {
-	if err := appendTo(s.Dir+"/meshgw.yaml", "  - {name: more, hosts: [more.example.com], upstream: up}\n"); err != nil {
+	const route = "  - {name: more, hosts: [more.example.com], upstream: up}\n"
+	if err := appendTo(s.Dir+"/meshgw.yaml", route); err != nil {
 		return err
 	}
 	return syscall.Kill(pid, syscall.SIGHUP)

@@ -39,7 +39,7 @@ type process struct {
 	*exec.Cmd
 	setup *setup
 	host  string
-	path  string      // of a request
+	path  string      // the path of a request
 	admin *api.Client // nil unless startMesh has started the process
 }
 
@@ -153,7 +153,8 @@ func (p *process) serves() error {
 		return err
 	}
 	var last string
-	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}} // its certificate is ours
+	// The benchmark has made the certificate itself.
+	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	defer client.CloseIdleConnections()
 	for range 100 {
 		req, err := http.NewRequest(http.MethodGet, p.setup.URL(p.path+"/1k"), nil)

@@ -62,7 +62,8 @@ func (b *bench) profileWorkloads(meshgw *peer, file string) error {
 func (b *bench) record(node *process, file string, seconds, loads int, load func(i int) error) error {
 	recorded := make(chan error, 1)
 	go func() {
-		recorded <- b.pprof(file, fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", node.setup.Admin, seconds*loads))
+		address := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", node.setup.Admin, seconds*loads)
+		recorded <- b.pprof(file, address)
 	}()
 	for i := range loads {
 		if err := load(i); err != nil {

@@ -14,7 +14,7 @@ import (
 // between the hops. The first process of each cluster gets the requests.
 func (b *bench) regions() error {
 	if b.meshgw() == nil {
-		return nil // it creates the certificates
+		return nil // meshgw is needed to create the certificates
 	}
 	var all []contender
 	for i, p := range b.peers {

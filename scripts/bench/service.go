@@ -31,7 +31,7 @@ func service(p plan) error {
 
 func serviceHandler() http.Handler {
 	noise := make([]byte, mib)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // it never fails
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // Read never fails
 	mux := http.NewServeMux()
 	mux.Handle("/", repeated("application/octet-stream", noise[:1<<10], 1))
 	mux.Handle("/tiny", repeated("application/octet-stream", noise[:20], 1))
@@ -94,6 +94,7 @@ func echo(w http.ResponseWriter, _ *http.Request) {
 	defer func() { _ = conn.Close() }()
 	_, err = io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: "+webSocketAccept+"\r\n\r\n")
 	if err == nil {
-		_, _ = io.Copy(struct{ io.Writer }{conn}, struct{ io.Reader }{conn}) // the wrappers prevent splice, which is slower for small messages
+		// The wrappers prevent splice, which is slower for small messages.
+		_, _ = io.Copy(struct{ io.Writer }{conn}, struct{ io.Reader }{conn})
 	}
 }

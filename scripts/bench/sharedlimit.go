@@ -163,7 +163,7 @@ func (b *bench) limitCost() error {
 	var all []contender
 	for i, system := range b.limitSystems() {
 		if system.name == failoverTraefik {
-			continue // it differs only while Redis is down
+			continue // this system differs only while Redis is down
 		}
 		c, err := system.ready(10 * i)
 		if err != nil {

@@ -91,8 +91,8 @@ func (b *bench) limitBursts() error {
 
 // limitDuring prints the row of one fault. Clients avoid a node that fails, as they would behind a load balancer.
 func (b *bench) limitDuring(system limitSystem, fault limitFault) error {
-	const clients = 6            // of each kind
-	const warm = 2 * time.Second // in which the greedy clients use up their bursts
+	const clients = 6            // the number of clients of each kind
+	const warm = 2 * time.Second // the greedy clients use up their bursts in this time
 	defer b.stopAll()
 	c, err := system.ready(0)
 	if err != nil {

@@ -15,7 +15,7 @@ const (
 	manyCertificates = 2000
 	manyUsers        = 12_000
 	checkedUpstreams = 200
-	checkedEndpoints = 10 // of each upstream
+	checkedEndpoints = 10 // the endpoints of each upstream
 	checkInterval    = 5 * time.Second
 
 	browser  = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/141.0.0.0 Safari/537.36"
@@ -75,7 +75,8 @@ func checkedAddrs() (addrs []string) {
 
 // sizes compares the CPU time that the proxies take with large configurations, and with the access log.
 func (b *bench) sizes() error {
-	table(fmt.Sprintf("CPU time in µs, %d rounds", b.rounds), "configuration", "per", "other proxy", "its time", "meshgw", "ratio")
+	title := fmt.Sprintf("CPU time in µs, %d rounds", b.rounds)
+	table(title, "configuration", "per", "other proxy", "its time", "meshgw", "ratio")
 	for i, c := range sizeCases() {
 		if err := b.sizeRows(c, filepath.Join(b.dir, fmt.Sprint("size", i))); err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
@@ -94,7 +95,9 @@ func (b *bench) sizeRows(c sizeCase, dir string) error {
 	if err := c.prepare(dir, &e); err != nil {
 		return err
 	}
-	peers := slices.DeleteFunc(slices.Clone(b.peers), func(p *peer) bool { return p.name != c.against && !strings.HasPrefix(p.name, "meshgw") })
+	peers := slices.DeleteFunc(slices.Clone(b.peers), func(p *peer) bool {
+		return p.name != c.against && !strings.HasPrefix(p.name, "meshgw")
+	})
 	subjects, err := b.launchForWorkloads(peers, dir, e)
 	if err != nil {
 		return err
@@ -111,7 +114,16 @@ func (b *bench) sizeRows(c sizeCase, dir string) error {
 	}
 	for _, name := range names(peers) {
 		if name != c.against {
-			rowf("%s | %s | %s | %.1f | %s: %.1f | %s", c.name, c.unit, c.against, got.median(c.against, "cpu"), name, got.median(name, "cpu"), got.ratio(name, "cpu", c.against))
+			rowf(
+				"%s | %s | %s | %.1f | %s: %.1f | %s",
+				c.name,
+				c.unit,
+				c.against,
+				got.median(c.against, "cpu"),
+				name,
+				got.median(name, "cpu"),
+				got.ratio(name, "cpu", c.against),
+			)
 		}
 	}
 	return nil

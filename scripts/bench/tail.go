@@ -48,9 +48,13 @@ func (b *bench) tail(meshgw *peer) error {
 			}
 		})
 	})
-	subjects, peers = append(subjects, b.backends[0]), append(peers, &peer{name: directWithEdits})
-	got, err := b.latencyRounds(subjects, peers, 3000, func(name string) { hasEdits.Store(name == meshgw.name || name == directWithEdits) })
-	table(fmt.Sprintf("p99.9 at 3,000 requests/s, meshgw in a mesh of ten with an edit each second, %d rounds of %d s", b.rounds, b.seconds), "", "ms", "ms above direct", "% stolen by the host", "failed")
+	subjects = append(subjects, b.backends[0])
+	peers = append(peers, &peer{name: directWithEdits})
+	got, err := b.latencyRounds(subjects, peers, 3000, func(name string) {
+		hasEdits.Store(name == meshgw.name || name == directWithEdits)
+	})
+	title := fmt.Sprintf("p99.9 at 3,000 requests/s, meshgw in a mesh of ten with an edit each second, %d rounds of %d s", b.rounds, b.seconds)
+	table(title, "", "ms", "ms above direct", "% stolen by the host", "failed")
 	for _, name := range append([]string{"direct"}, names(peers)...) {
 		above := slices.Clone(got[name]["p999"])
 		direct := got["direct"]["p999"]
@@ -60,7 +64,13 @@ func (b *bench) tail(meshgw *peer) error {
 		for i := range min(len(above), len(direct)) {
 			above[i] -= direct[i]
 		}
-		row(name, spread(got[name]["p999"]), spread(above), spread(got[name]["stolen"]), spread(got[name]["failed"]))
+		row(
+			name,
+			spread(got[name]["p999"]),
+			spread(above),
+			spread(got[name]["stolen"]),
+			spread(got[name]["failed"]),
+		)
 	}
 	return errors.Join(err, b.checkMesh(subjects[at]))
 }

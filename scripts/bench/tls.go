@@ -22,7 +22,8 @@ func (b *bench) tls() error {
 	if err != nil {
 		return err
 	}
-	return b.loadAll(b.overTLS(pair), false, []way{{body: "1k", conns: 64, tls: true}, {body: "1k", conns: 64, tls: true, once: true}}, b.reference())
+	ways := []way{{body: "1k", conns: 64, tls: true}, {body: "1k", conns: 64, tls: true, once: true}}
+	return b.loadAll(b.overTLS(pair), false, ways, b.reference())
 }
 
 // overTLS is the peers with a certificate.

@@ -23,7 +23,7 @@ import (
 // carried is the traffic that went through a proxy.
 type carried struct {
 	Units int64 // requests, events or messages
-	Bytes int64 // of response bodies
+	Bytes int64 // the size of all response bodies
 }
 
 // A trafficClient sends traffic to the addresses of p until the given time, and adds it to sum.

@@ -15,7 +15,7 @@ import (
 type workload struct {
 	name    string
 	unit    string  // what the CPU time is divided by
-	units   float64 // in each request, event or message
+	units   float64 // the number of units in each request, event or message
 	clients int
 	client  func() trafficClient
 
@@ -36,8 +36,20 @@ func workloads() []workload {
 		{name: "TLS on both sides", unit: "request", units: 1, clients: 32, client: requests{path: "/secure", tls: true}.client},
 		{name: "one request per connection", unit: "request", units: 1, clients: 16, client: requests{path: "/", once: true}.client},
 		{name: "one request per connection, 20 bytes", unit: "request", units: 1, clients: 16, client: requests{path: "/tiny", once: true}.client},
-		{name: "server-sent events", unit: "event", units: 1, clients: 200, client: func() trafficClient { return followEvents }},
-		{name: "WebSocket messages", unit: "echo", units: 1, clients: 64, client: func() trafficClient { return exchangeMessages }},
+		{
+			name:    "server-sent events",
+			unit:    "event",
+			units:   1,
+			clients: 200,
+			client:  func() trafficClient { return followEvents },
+		},
+		{
+			name:    "WebSocket messages",
+			unit:    "echo",
+			units:   1,
+			clients: 64,
+			client:  func() trafficClient { return exchangeMessages },
+		},
 	}
 }
 
@@ -48,7 +60,8 @@ func (b *bench) workloads() error {
 	if err != nil {
 		return err
 	}
-	table(fmt.Sprintf("CPU time in µs, %d rounds of %d s; in brackets: to the better of nginx and HAProxy", b.rounds, b.seconds),
+	title := fmt.Sprintf("CPU time in µs, %d rounds of %d s; in brackets: to the better of nginx and HAProxy", b.rounds, b.seconds)
+	table(title,
 		append([]string{"workload", "per"}, names(peers)...)...)
 	for _, w := range workloads() {
 		got := samples{}
@@ -58,7 +71,8 @@ func (b *bench) workloads() error {
 			if err != nil {
 				return fmt.Errorf("%s through %s: %w", w.name, peers[i].name, err)
 			}
-			got.add(peers[i].name, "cpu", float64((subjects[i].cpu()-before).Microseconds())/(float64(sum.Units)*w.units))
+			used := subjects[i].cpu() - before
+			got.add(peers[i].name, "cpu", float64(used.Microseconds())/(float64(sum.Units)*w.units))
 			got.add(peers[i].name, "size", float64(sum.Bytes)/float64(sum.Units))
 			return nil
 		})
@@ -73,7 +87,9 @@ func (b *bench) workloads() error {
 // cells formats the results of the workload, with one cell for each proxy.
 func (w workload) cells(got samples, proxies []string) (cells []string) {
 	better := "nginx"
-	if haproxy := got.median("haproxy", "cpu"); !w.compressed && haproxy > 0 && (got[better] == nil || haproxy < got.median(better, "cpu")) {
+	haproxy := got.median("haproxy", "cpu")
+	isFaster := got[better] == nil || haproxy < got.median(better, "cpu")
+	if !w.compressed && haproxy > 0 && isFaster {
 		better = "haproxy"
 	}
 	for _, name := range proxies {

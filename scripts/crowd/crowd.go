@@ -45,7 +45,12 @@ const (
 )
 
 func newCrowd(o options) (*crowd, error) {
-	c := &crowd{options: o, reports: roster.New("hub", 1), health: health.New("hub", 1, realHome), stop: func() {}}
+	c := &crowd{
+		options: o,
+		reports: roster.New("hub", 1),
+		health:  health.New("hub", 1, realHome),
+		stop:    func() {},
+	}
 	names := map[string][]string{realHome: {realName}}
 	for i := range o.nodes - 1 {
 		p := &played{name: fmt.Sprintf("p%05d", i), region: fmt.Sprintf("r%d", i%o.regions), ip: net.IPv4(127, 3, byte(i/250), byte(i%250+1)).To4()}
@@ -104,8 +109,9 @@ func (c *crowd) publish(headroom float64) error {
 // join has all played nodes join the real one.
 func (c *crowd) join(ctx context.Context) error {
 	ctx, c.stop = context.WithCancel(ctx)
-	hub, err := gossip.New(gossip.Config{Name: "hub", ID: "hub", Region: realHome, Bind: hubAddr, Seeds: []string{realAddr}},
-		map[string]gossip.State{"nodes": c.reports, "health": c.health}, zerolog.Nop())
+	config := gossip.Config{Name: "hub", ID: "hub", Region: realHome, Bind: hubAddr, Seeds: []string{realAddr}}
+	states := map[string]gossip.State{"nodes": c.reports, "health": c.health}
+	hub, err := gossip.New(config, states, zerolog.Nop())
 	if err == nil {
 		err = hub.Listen()
 	}
@@ -177,6 +183,7 @@ func pack(kind byte, v any) []byte {
 
 // alive is the message that makes p a member.
 func (p *played) alive() []byte {
+	tags := pack(serfTags, map[string]string{"role": "meshgw", "region": p.region, "pv": "1"})
 	return pack(aliveMessage, struct {
 		Incarnation uint32
 		Node        string
@@ -184,7 +191,7 @@ func (p *played) alive() []byte {
 		Port        uint16
 		Meta        []byte
 		Vsn         []uint8
-	}{1, p.name, p.ip, playedPort, pack(serfTags, map[string]string{"role": "meshgw", "region": p.region, "pv": "1"}), []uint8{1, 5, 2, 2, 5, 5}})
+	}{1, p.name, p.ip, playedPort, tags, []uint8{1, 5, 2, 2, 5, 5}})
 }
 
 // answerProbes answers for all played nodes until the socket is closed.
@@ -197,7 +204,10 @@ func (c *crowd) answerProbes() {
 		}
 		for _, message := range split(b[:n]) {
 			var ping struct{ SeqNo uint32 }
-			if len(message) == 0 || message[0] != pingMessage || codec.NewDecoderBytes(message[1:], &codec.MsgpackHandle{}).Decode(&ping) != nil {
+			if len(message) == 0 || message[0] != pingMessage {
+				continue
+			}
+			if codec.NewDecoderBytes(message[1:], &codec.MsgpackHandle{}).Decode(&ping) != nil {
 				continue
 			}
 			_, _ = c.socket.WriteTo(pack(ackMessage, struct {

@@ -86,7 +86,9 @@ func measureOne(o options, dir string) error {
 	if err := await(time.Minute, "it knows all others", func() bool { return n.reports() >= o.nodes }); err != nil {
 		return err
 	}
-	_ = await(3*time.Minute, "it has passed on what it learned", func() bool { return measure(only, 3*time.Second).sent < 3000 })
+	_ = await(3*time.Minute, "it has passed on what it learned", func() bool {
+		return measure(only, 3*time.Second).sent < 3000
+	})
 	printUse(fmt.Sprintf("of %d, idle", o.nodes), only, o.window)
 	if o.profile != "" {
 		if err := os.WriteFile(o.profile, []byte(n.get("/debug/pprof/profile?seconds=15")), 0o600); err != nil {

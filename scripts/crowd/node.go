@@ -37,7 +37,10 @@ func routeTable(o options, checks string, edit int) ([]byte, error) {
 	for u := range o.upstreams {
 		var endpoints []any
 		for e := range 6 {
-			endpoints = append(endpoints, map[string]string{"url": fmt.Sprintf("http://127.9.%d.%d:9000", u%250, u/250*6+e+1), "region": fmt.Sprintf("r%d", e%o.regions)})
+			endpoints = append(endpoints, map[string]string{
+				"url":    fmt.Sprintf("http://127.9.%d.%d:9000", u%250, u/250*6+e+1),
+				"region": fmt.Sprintf("r%d", e%o.regions),
+			})
 		}
 		name := upstreamName(u)
 		upstream := map[string]any{"name": name, "endpoints": endpoints}
@@ -48,7 +51,8 @@ func routeTable(o options, checks string, edit int) ([]byte, error) {
 		if u == 0 {
 			route["response_headers"] = map[string]any{"set": map[string]string{"x-edit": strconv.Itoa(edit)}}
 		}
-		table["upstreams"], table["routes"] = append(table["upstreams"], upstream), append(table["routes"], route)
+		table["upstreams"] = append(table["upstreams"], upstream)
+		table["routes"] = append(table["routes"], route)
 	}
 	data, err := json.Marshal(table)
 	if err != nil {

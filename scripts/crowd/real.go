@@ -12,8 +12,9 @@ import (
 
 const (
 	checkInterval = "10s"
-	startPause    = 10 * time.Millisecond // after a node has started, for each one that has to learn of it on the same machine
-	sampled       = 12                    // nodes whose metrics are read, since that costs more than gossip
+	// startPause is the wait after a node has started, for each node on this machine that has to learn of it.
+	startPause = 10 * time.Millisecond
+	sampled    = 12 // nodes whose metrics are read, since that costs more than gossip
 )
 
 // measureReal measures a mesh of real nodes whose endpoints are checked: while it is idle, and what an edit costs.
@@ -22,13 +23,15 @@ func measureReal(o options, dir string) error {
 	if err != nil {
 		return err
 	}
-	endpoints, err := net.Listen("tcp4", "0.0.0.0:9000") // all endpoints have this port, each at its own address of 127.9.0.0/16
+	// All endpoints have this port, each at its own address of 127.9.0.0/16.
+	endpoints, err := net.Listen("tcp4", "0.0.0.0:9000")
 	if err != nil {
 		return fmt.Errorf("listen for the endpoints: %w", err)
 	}
 	defer func() { _ = endpoints.Close() }()
 	go func() {
-		_ = http.Serve(endpoints, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})) // #nosec G114 -- only for a measurement
+		ignore := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+		_ = http.Serve(endpoints, ignore) // #nosec G114 -- only for a measurement
 	}()
 
 	var nodes []*node
@@ -42,7 +45,10 @@ func measureReal(o options, dir string) error {
 		if i == 0 {
 			flags = []string{"--routes", file}
 		}
-		n, err := startNode(o, dir, fmt.Sprintf("n%04d", i), fmt.Sprintf("r%d", i%o.regions), fmt.Sprintf("127.1.%d.%d", i/250, i%250+1), flags...)
+		name := fmt.Sprintf("n%04d", i)
+		region := fmt.Sprintf("r%d", i%o.regions)
+		ip := fmt.Sprintf("127.1.%d.%d", i/250, i%250+1)
+		n, err := startNode(o, dir, name, region, ip, flags...)
 		if err != nil {
 			return err
 		}
@@ -70,7 +76,9 @@ func measureReal(o options, dir string) error {
 		return err
 	}
 	time.Sleep(20 * time.Second) // the first health checks
-	_ = await(time.Minute, "news of the start have spread", func() bool { return measure(sample, 3*time.Second).sent < 3000 })
+	_ = await(time.Minute, "news of the start have spread", func() bool {
+		return measure(sample, 3*time.Second).sent < 3000
+	})
 	fmt.Println("| a node | memory | CPU | gossip sent |\n| --- | --- | --- | --- |")
 	idle := printUse(fmt.Sprintf("of %d real ones, idle", o.real), sample, o.window)
 

@@ -59,7 +59,8 @@ func writeTar(w io.Writer, members []member, modified time.Time) error {
 			if err != nil || entry.IsDir() {
 				return err
 			}
-			return addFile(archive, path.Join(".", m.name, strings.TrimPrefix(file, m.source)), file, modified) // "." keeps the name relative
+			// "." keeps the name relative.
+			return addFile(archive, path.Join(".", m.name, strings.TrimPrefix(file, m.source)), file, modified)
 		})
 		if err != nil {
 			return err
@@ -73,7 +74,7 @@ func addFile(archive *tar.Writer, name, source string, modified time.Time) error
 	if err != nil {
 		return err
 	}
-	defer func() { _ = file.Close() }() // only read
+	defer func() { _ = file.Close() }() // the file is only read
 	info, err := file.Stat()
 	if err != nil {
 		return err
@@ -82,7 +83,8 @@ func addFile(archive *tar.Writer, name, source string, modified time.Time) error
 	if info.Mode()&0o100 != 0 {
 		mode = 0o755
 	}
-	if err := archive.WriteHeader(&tar.Header{Name: name, Mode: mode, Size: info.Size(), ModTime: modified}); err != nil {
+	header := &tar.Header{Name: name, Mode: mode, Size: info.Size(), ModTime: modified}
+	if err := archive.WriteHeader(header); err != nil {
 		return err
 	}
 	_, err = io.Copy(archive, file)

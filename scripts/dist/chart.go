@@ -7,5 +7,6 @@ import (
 
 // chart packs deploy/helm/meshgw, whose Chart.yaml has the same version as the programs.
 func (r *release) chart(context.Context) error {
-	return writeTarGz(filepath.Join(r.dir, "meshgw-"+r.version+".tgz"), []member{{"meshgw", "deploy/helm/meshgw"}}, r.time)
+	path := filepath.Join(r.dir, "meshgw-"+r.version+".tgz")
+	return writeTarGz(path, []member{{"meshgw", "deploy/helm/meshgw"}}, r.time)
 }

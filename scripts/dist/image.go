@@ -55,7 +55,7 @@ func (r *release) image(p *program) error {
 			return fmt.Errorf("for %s: %w", t, err)
 		}
 		tags := []string{name + "-" + t.arch}
-		if len(forDocker) == 0 { // in that store, a name refers to the image for one processor
+		if len(forDocker) == 0 { // in Docker's classic store, a name refers to the image for one processor
 			tags = append(tags, name)
 		}
 		entry, err := dockerEntry(image, tags)
@@ -110,7 +110,9 @@ func (r *release) imageFor(t target, p *program) (v1.Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(files)), nil })
+	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(files)), nil
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +150,8 @@ func (r *release) imageFiles(t target, p *program) ([]byte, error) {
 	}
 	var files bytes.Buffer
 	data := tar.NewWriter(&files)
-	if err := data.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "data/", Mode: 0o700, Uid: imageUser, Gid: imageUser, ModTime: r.time}); err != nil {
+	header := &tar.Header{Typeflag: tar.TypeDir, Name: "data/", Mode: 0o700, Uid: imageUser, Gid: imageUser, ModTime: r.time}
+	if err := data.WriteHeader(header); err != nil {
 		return nil, err
 	}
 	if err := data.Flush(); err != nil { // the other files follow, and the end with them

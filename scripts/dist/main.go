@@ -40,7 +40,7 @@ type release struct {
 	only      string // if set, the names of the only programs to build, separated by commas
 	version   string // semantic version, as the programs print it
 	commit    string
-	time      time.Time // of the commit, which all files get
+	time      time.Time // the time of the commit, which all files get
 }
 
 // A target is a system and its processor, in Go's names.
@@ -94,7 +94,8 @@ func (r *release) readCommit(ctx context.Context) error {
 	if _, err := fmt.Sscanf(printed, "meshgw %s", &r.version); err != nil {
 		return fmt.Errorf("read %q: %w", printed, err)
 	}
-	if r.commit, err = output(ctx, "git", "describe", "--always", "--dirty", "--abbrev=12", "--exclude", "*"); err != nil {
+	r.commit, err = output(ctx, "git", "describe", "--always", "--dirty", "--abbrev=12", "--exclude", "*")
+	if err != nil {
 		return err
 	}
 	seconds, err := output(ctx, "git", "log", "-1", "--format=%cI")
@@ -115,7 +116,9 @@ func (r *release) compileFor(ctx context.Context, t target, p *program) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-trimpath", "-ldflags", "-s -w -X github.com/meshgw/meshgw/internal/version.commit=" + r.commit, "-o", to + "/"}, p.packages...)...)
+	ldflags := "-s -w -X github.com/meshgw/meshgw/internal/version.commit=" + r.commit
+	args := []string{"build", "-trimpath", "-ldflags", ldflags, "-o", to + "/"}
+	cmd := exec.CommandContext(ctx, "go", append(args, p.packages...)...)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+t.system, "GOARCH="+t.arch)
 	cmd.Stderr = os.Stderr
 	return cmd.Run()
@@ -157,7 +160,8 @@ func (r *release) listMaterials(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		cmd := exec.CommandContext(ctx, "go", "-C", "scripts/dist", "tool", "cyclonedx-gomod", "bin", "-json", "-licenses", "-version", "v"+r.version, "-output", file, binary)
+		cmd := exec.CommandContext(ctx, "go", "-C", "scripts/dist", "tool", "cyclonedx-gomod",
+			"bin", "-json", "-licenses", "-version", "v"+r.version, "-output", file, binary)
 		if out, err := cmd.CombinedOutput(); err != nil { // else it warns of modules that name no license
 			return fmt.Errorf("%s: %w: %s", p.name, err, out)
 		}

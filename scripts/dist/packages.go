@@ -20,7 +20,12 @@ func (r *release) pack(context.Context) error {
 
 func (r *release) packFor(t target, p *program) error {
 	values := map[string]string{
-		"NAME": p.name, "DESCRIPTION": p.about, "ARCH": t.arch, "VERSION": r.version, "BUILD": r.work(), "PROGRAMS": r.work(t.String()),
+		"NAME":        p.name,
+		"DESCRIPTION": p.about,
+		"ARCH":        t.arch,
+		"VERSION":     r.version,
+		"BUILD":       r.work(),
+		"PROGRAMS":    r.work(t.String()),
 	}
 	config, err := nfpm.ParseFileWithEnvMapping(p.settings, func(name string) string { return values[name] })
 	if err != nil {

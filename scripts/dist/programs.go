@@ -12,14 +12,16 @@ import (
 
 // A program is released in the forms that are set.
 type program struct {
-	name     string   // of its command, and the beginning of all its files' names
+	name     string   // the name of its command, and the beginning of all its files' names
 	about    string   // one line, for packages whose settings don't have it
 	packages []string // the program, and what comes with it
 
-	archive  []member   // besides the commands and units; nil = there is no archive, and it is built for Linux only
+	// archive has the files besides the commands and units. If nil, there is no archive, and the program is built for
+	// Linux only.
+	archive  []member
 	units    []string   // files in deploy/systemd
-	settings string     // of the deb and the rpm, as nfpm reads them; empty = there are none
-	image    *v1.Config // of the container; nil = there is none
+	settings string     // nfpm's settings for the deb and the rpm; if empty, there are no packages
+	image    *v1.Config // the configuration of the container; if nil, there is no image
 }
 
 // programs returns the programs of a release. The settings deploy/packages/service.yaml are for any program that runs beside a node:
@@ -77,7 +79,9 @@ func (r *release) programs() []program {
 			image:    &v1.Config{ExposedPorts: map[string]struct{}{"8090/tcp": {}}},
 		},
 	}
-	return slices.DeleteFunc(all, func(p program) bool { return r.only != "" && !slices.Contains(strings.Split(r.only, ","), p.name) })
+	return slices.DeleteFunc(all, func(p program) bool {
+		return r.only != "" && !slices.Contains(strings.Split(r.only, ","), p.name)
+	})
 }
 
 // forPlatforms calls do for each program and platform that wanted accepts.

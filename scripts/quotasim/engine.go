@@ -13,7 +13,7 @@ type quotaLimiter struct {
 	engines           []*quota.Engine
 	incarnations      []uint32
 	knownIncarnations [][]uint32      // by node: which incarnation of each other node it knows
-	nextPoll          []time.Duration // of each engine
+	nextPoll          []time.Duration // by engine
 	asks              []quota.Ask
 	out               quota.Output
 }
@@ -25,7 +25,10 @@ func (m *quotaLimiter) start(s *sim) {
 	m.sim = s
 	l := &quota.Limit{Name: "limit", Rate: s.limit.rate, Burst: s.limit.burst, Hold: quota.HoldAuto, Isolated: 0.5}
 	var secret quota.Secret
-	secret[0], secret[1], secret[2] = byte(s.seed), byte(s.seed>>8), 1 // so that each seed has another home
+	// The secret depends on the seed, so that each seed has another home.
+	secret[0] = byte(s.seed)
+	secret[1] = byte(s.seed >> 8)
+	secret[2] = 1
 	m.asks = []quota.Ask{{Limit: l, Key: secret.Key(l, nil), Cost: s.cost}}
 	m.engines = make([]*quota.Engine, s.nodes)
 	m.incarnations = make([]uint32, s.nodes)

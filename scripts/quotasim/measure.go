@@ -24,7 +24,8 @@ func (r result) worst(o result) result {
 	return result{
 		max(r.overShort, o.overShort), max(r.overLong, o.overLong),
 		min(r.totalLow, o.totalLow), max(r.totalHigh, o.totalHigh),
-		max(r.under, o.under), max(r.refused, o.refused), min(r.jain, o.jain), max(r.converged, o.converged),
+		max(r.under, o.under), max(r.refused, o.refused),
+		min(r.jain, o.jain), max(r.converged, o.converged),
 		max(r.bytes, o.bytes), max(r.maxBytes, o.maxBytes),
 		max(r.overShortLater, o.overShortLater), max(r.overSettled, o.overSettled),
 	}
@@ -105,7 +106,8 @@ func (s *sim) measureSplit(adm []float64, r *result) {
 	})
 	from := int((cut + 8*time.Second) / slotLength)
 	to := int(healed / slotLength)
-	r.overSettled = max(0, ((adm[to]-adm[from])/(s.limit.rate*(time.Duration(to-from)*slotLength).Seconds())-1)*100)
+	allowed := s.limit.rate * (time.Duration(to-from) * slotLength).Seconds()
+	r.overSettled = max(0, ((adm[to]-adm[from])/allowed-1)*100)
 }
 
 // fairness is Jain's index over the nodes that had at least 20 requests.
@@ -137,7 +139,11 @@ func (s *sim) convergence(adm, ideal []float64, at time.Duration) float64 {
 	last := at
 	for t := at; t+500*time.Millisecond <= end; t += 50 * time.Millisecond {
 		i := int(t / slotLength)
-		if i+k < len(adm) && math.Abs((adm[i+k]-adm[i])-(ideal[i+k]-ideal[i])) > 0.15*s.limit.rate*0.5 {
+		if i+k >= len(adm) {
+			continue
+		}
+		deviation := (adm[i+k] - adm[i]) - (ideal[i+k] - ideal[i])
+		if math.Abs(deviation) > 0.15*s.limit.rate*0.5 {
 			last = t + 50*time.Millisecond
 		}
 	}

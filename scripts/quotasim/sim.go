@@ -48,7 +48,7 @@ type scenario struct {
 	limit           limit
 	duration        time.Duration
 	demand          load
-	cost            int64 // of a request; 0 = 1
+	cost            int64 // the cost of a request; zero means 1
 	faults          []fault
 	disturbances    []time.Duration // after each of them, the time to converge is measured
 	clockSkew       time.Duration   // each node's clock is off by up to this
@@ -56,7 +56,7 @@ type scenario struct {
 	sync            time.Duration // quota.Config.SyncEvery
 	joinsLater      map[int]bool  // nodes that are not there at the start
 	detectionSpread time.Duration // a partition is detected node by node, over this time
-	shortWindow     time.Duration // in which overshoot is measured
+	shortWindow     time.Duration // the window in which overshoot is measured
 	longWindow      time.Duration
 	seed            uint64
 	budget          int // bytes/s that a node may send; 0 = default
@@ -78,7 +78,10 @@ type events []event
 
 func (q events) Len() int { return len(q) }
 func (q events) Less(a, b int) bool {
-	return q[a].at < q[b].at || (q[a].at == q[b].at && q[a].seq < q[b].seq)
+	if q[a].at != q[b].at {
+		return q[a].at < q[b].at
+	}
+	return q[a].seq < q[b].seq
 }
 func (q events) Swap(a, b int) { q[a], q[b] = q[b], q[a] }
 func (q *events) Push(x any)   { *q = append(*q, x.(event)) }
@@ -94,19 +97,19 @@ func (q *events) Pop() any {
 type sim struct {
 	scenario
 	now   time.Duration
-	rng   *rand.Rand // of the network and of the limiter
+	rng   *rand.Rand // shared by the network and the limiter
 	queue events
 	seq   uint64
 
 	alive        []bool
-	refuses      []bool // connections
+	refuses      []bool // by node: whether it refuses connections
 	group        []int  // nodes of different groups can't reach each other
 	outboundDown []bool
 	inboundDown  []bool
 	overloaded   []bool
 	views        [][]bool        // by node: which others it takes for alive
 	known        [][]bool        // by node: which others it knows
-	offset       []time.Duration // of each node's clock
+	offset       []time.Duration // the offset of each node's clock
 	onMembership func(node int)  // called when the node's view changed
 	onRestart    func(node int)
 
@@ -144,7 +147,8 @@ func (s *sim) send(from, to, size int, do func()) {
 			delay += 300*time.Millisecond + time.Duration(s.rng.Float64()*float64(200*time.Millisecond))
 		}
 		s.at(s.now+delay, func() {
-			if s.alive[from] && s.alive[to] && s.group[from] == s.group[to] && !s.outboundDown[from] && !s.inboundDown[to] {
+			isConnected := s.group[from] == s.group[to] && !s.outboundDown[from] && !s.inboundDown[to]
+			if s.alive[from] && s.alive[to] && isConnected {
 				do()
 			}
 		})
@@ -154,7 +158,8 @@ func (s *sim) send(from, to, size int, do func()) {
 // setView changes what node knows of other.
 func (s *sim) setView(node, other int, alive, known bool) {
 	if s.views[node][other] != alive || s.known[node][other] != known {
-		s.views[node][other], s.known[node][other] = alive, known
+		s.views[node][other] = alive
+		s.known[node][other] = known
 		if s.onMembership != nil {
 			s.onMembership(node)
 		}
@@ -410,7 +415,8 @@ func newSim(sc scenario) *sim {
 		s.alive[i] = !sc.joinsLater[i]
 	}
 	for i := range n {
-		s.views[i], s.known[i] = append([]bool(nil), s.alive...), append([]bool(nil), s.alive...)
+		s.views[i] = append([]bool(nil), s.alive...)
+		s.known[i] = append([]bool(nil), s.alive...)
 	}
 	return s
 }

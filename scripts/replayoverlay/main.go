@@ -61,7 +61,8 @@ func writeOverlay(dir, goVersion, goroot string) error {
 	}
 	replace := map[string]string{}
 	for file, source := range sources {
-		edited := filepath.Join(dir, strings.ReplaceAll(file, "/", "_")+".txt") // go vet ./... must not take it for a package
+		// The suffix keeps go vet ./... from taking the directory for a package.
+		edited := filepath.Join(dir, strings.ReplaceAll(file, "/", "_")+".txt")
 		replace[filepath.Join(goroot, "src", file)] = edited
 		if err := os.WriteFile(edited, []byte(source), 0o600); err != nil {
 			return err
