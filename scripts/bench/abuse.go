@@ -62,14 +62,28 @@ func (b *bench) abuse() error {
 		}
 	}
 	for i, p := range b.peers {
-		title := fmt.Sprintf("%s: %d requests/s of others beside one client that abuses HTTP/2, %d rounds of %v", p.name, rate, b.rounds, length)
+		title := fmt.Sprintf(
+			"%s: %d requests/s of others beside one client that abuses HTTP/2, %d rounds of %v",
+			p.name,
+			rate,
+			b.rounds,
+			length,
+		)
 		table(title,
 			"it does", "p99 of others, ms", "to nothing", "failed",
 			"memory more, MiB", "its connections that were closed")
 		for _, a := range attackCases() {
 			median := func(column string) float64 { return got[i].median(a.name, column) }
 			ratio := got[i].ratio(a.name, "p99", "nothing")
-			rowf("%s | %.2f | %s | %.0f | %.1f | %.0f", a.name, median("p99"), ratio, median("failed"), median("more"), median("closed"))
+			rowf(
+				"%s | %.2f | %s | %.0f | %.1f | %.0f",
+				a.name,
+				median("p99"),
+				ratio,
+				median("failed"),
+				median("more"),
+				median("closed"),
+			)
 		}
 	}
 	return nil

@@ -61,7 +61,10 @@ func backend(p plan) error {
 
 // okay is an answer with a body of so many bytes.
 func okay(size int) []byte {
-	head := fmt.Sprintf("HTTP/1.1 200 OK\r\nServer: backend\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n", size)
+	head := fmt.Sprintf(
+		"HTTP/1.1 200 OK\r\nServer: backend\r\nContent-Type: text/plain\r\nContent-Length: %d\r\n\r\n",
+		size,
+	)
 	return []byte(head + strings.Repeat("x", size))
 }
 

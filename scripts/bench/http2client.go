@@ -43,7 +43,13 @@ func newHTTP2Client(addr string, local net.Addr, secure bool) (*http2Client, err
 	if err != nil {
 		return nil, err
 	}
-	c := &http2Client{conn: conn, in: bufio.NewReaderSize(conn, 4<<10), out: bufio.NewWriterSize(conn, 16<<10), last: ^uint32(0), scheme: "http"}
+	c := &http2Client{
+		conn:   conn,
+		in:     bufio.NewReaderSize(conn, 4<<10),
+		out:    bufio.NewWriterSize(conn, 16<<10),
+		last:   ^uint32(0),
+		scheme: "http",
+	}
 	if secure {
 		c.scheme = "https"
 	}

@@ -66,10 +66,18 @@ func measure(ctx context.Context, args []string) error {
 	only := f.String("only", "", "names of the peers to measure, with commas; empty = all that are installed")
 	rivals := f.String("rivals", "", "a directory with caddy, traefik and redis-server, for -measure mesh")
 	resultsFile := f.String("results", "", "a JSON file to which -measure mesh adds the figures of the chart")
-	what := f.String("measure", "mesh,page,workloads,sizes", "mesh,page,workloads,sizes = the tables of docs/performance.md; mesh = sharedlimit,regions,routechange,small; or some of changes,limitaccuracy,plain,features,tls,http2,grpc,abuse,seeing,latency,memory,failover,hung,reload,scale,cores,limits,busy,tail,instructions; profile = renew cmd/meshgw/default.pgo")
+	what := f.String(
+		"measure",
+		"mesh,page,workloads,sizes",
+		"mesh,page,workloads,sizes = the tables of docs/performance.md; mesh = sharedlimit,regions,routechange,small; or some of changes,limitaccuracy,plain,features,tls,http2,grpc,abuse,seeing,latency,memory,failover,hung,reload,scale,cores,limits,busy,tail,instructions; profile = renew cmd/meshgw/default.pgo",
+	)
 	rounds := f.Int("rounds", 3, "rounds of each measurement")
 	seconds := f.Int("seconds", 2, "length of a run")
-	together := f.Bool("together", false, "load all peers at the same time, on their one core: each has fewer requests/s, but a busy machine slows all alike")
+	together := f.Bool(
+		"together",
+		false,
+		"load all peers at the same time, on their one core: each has fewer requests/s, but a busy machine slows all alike",
+	)
 	if err := f.Parse(args); err != nil {
 		return err
 	}

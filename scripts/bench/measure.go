@@ -90,7 +90,13 @@ func (w way) String() string {
 		if w.tls {
 			over = "TLS"
 		}
-		return fmt.Sprintf("messages in %s gRPC calls over %s, %d connections of %d calls", w.calls, over, w.conns, w.streams)
+		return fmt.Sprintf(
+			"messages in %s gRPC calls over %s, %d connections of %d calls",
+			w.calls,
+			over,
+			w.conns,
+			w.streams,
+		)
 	}
 	if w.streams > 0 {
 		return fmt.Sprintf("HTTP/2 in clear, %s, %d connections of %d streams", w.body, w.conns, w.streams)
@@ -193,7 +199,12 @@ func (b *bench) throughputTable(got samples, peers []*peer, features bool, way w
 }
 
 // openLoad is load at a fixed rate on p; act, which may be nil, happens a third into it.
-func (b *bench) openLoad(p *process, rate float64, length, warm time.Duration, act func() error) (found loaded, err error) {
+func (b *bench) openLoad(
+	p *process,
+	rate float64,
+	length, warm time.Duration,
+	act func() error,
+) (found loaded, err error) {
 	load := p.plan("1k")
 	load.Rate = rate
 	load.Conns = 64
@@ -217,7 +228,12 @@ func (b *bench) latency() error { return b.latencyOf(b.peers, 3000) }
 
 func (b *bench) latencyOf(peers []*peer, rate float64) error {
 	got, err := b.latencies(peers, rate)
-	title := fmt.Sprintf("latency at %.0f requests/s, open loop, features on, 64 connections, %d rounds of %d s", rate, b.rounds, b.seconds)
+	title := fmt.Sprintf(
+		"latency at %.0f requests/s, open loop, features on, 64 connections, %d rounds of %d s",
+		rate,
+		b.rounds,
+		b.seconds,
+	)
 	table(title,
 		"", "p50 ms", "p99 ms", "p99.9 ms", "p50 added ms", "p99 added ms", "of a core", "failed")
 	for _, name := range append([]string{"direct"}, names(peers)...) {
@@ -247,7 +263,12 @@ func (b *bench) latencies(peers []*peer, rate float64) (samples, error) {
 }
 
 // latencyRounds is latencies for peers that run, each as the subject of its index. It tells next whose turn it is.
-func (b *bench) latencyRounds(subjects []*process, peers []*peer, rate float64, next func(name string)) (samples, error) {
+func (b *bench) latencyRounds(
+	subjects []*process,
+	peers []*peer,
+	rate float64,
+	next func(name string),
+) (samples, error) {
 	all := append([]*process{b.backends[0]}, subjects...)
 	called := append([]string{"direct"}, names(peers)...)
 	got := samples{}
@@ -282,7 +303,11 @@ func (b *bench) failover() error {
 		name string
 		does syscall.Signal
 	}{{"killed", syscall.SIGKILL}, {"hung (accepts, never answers)", syscall.SIGSTOP}} {
-		title := fmt.Sprintf("one of three upstreams %s, %d requests/s, clients give up after 3 s, no HTTP health check", how.name, failoverRate)
+		title := fmt.Sprintf(
+			"one of three upstreams %s, %d requests/s, clients give up after 3 s, no HTTP health check",
+			how.name,
+			failoverRate,
+		)
 		table(title,
 			"", "failed of 20,000", "slowest answer ms", "last failure, s after", "kinds")
 		for i, p := range b.peers {

@@ -67,7 +67,16 @@ func startMember(name, seed string, routes *replica.Store) (m *member, err error
 	const region = "far"
 	m = &member{
 		reports: roster.New(name, 1),
-		report:  roster.Node{Name: name, Region: region, Weight: 100, StartedAt: 1, Phase: roster.Serving, Reports: roster.NewestReports, LimitMessages: roster.LimitPlans, Listeners: "http"},
+		report: roster.Node{
+			Name:          name,
+			Region:        region,
+			Weight:        100,
+			StartedAt:     1,
+			Phase:         roster.Serving,
+			Reports:       roster.NewestReports,
+			LimitMessages: roster.LimitPlans,
+			Listeners:     "http",
+		},
 	}
 	cfg := gossip.Config{Name: name, ID: name, Region: region, Bind: "127.0.0.1:0", Seeds: []string{seed}}
 	states := map[string]gossip.State{"nodes": m.reports, "routes": routes}

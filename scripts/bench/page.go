@@ -28,7 +28,10 @@ func (b *bench) page() error {
 		}),
 		b.loadRows(b.overTLS(pair), false, []loadRow{
 			{title: "TLS 1.3, open connections: requests/s", way: way{body: "1k", conns: 64, tls: true}},
-			{title: "TLS 1.3, one resumed session per request: requests/s", way: way{body: "1k", conns: 64, tls: true, once: true}},
+			{
+				title: "TLS 1.3, one resumed session per request: requests/s",
+				way:   way{body: "1k", conns: 64, tls: true, once: true},
+			},
 		}),
 		b.latencyRow(3000),
 		b.memoryRows(pair),

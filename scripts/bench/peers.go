@@ -104,11 +104,42 @@ type peer struct {
 
 func peers(meshgw, against, nginxPath string) []*peer {
 	all := []*peer{
-		{name: "nginx", binary: nginxPath, version: []string{"-v"}, command: nginx, reload: signalled(syscall.SIGHUP), grpc: true, workloads: true},
-		{name: "haproxy", binary: "haproxy", version: []string{"-v"}, command: haproxy, reload: signalled(syscall.SIGUSR2), grpc: true, workloads: true},
-		{name: "meshgw", binary: meshgw, version: []string{"version"}, command: meshgwAgent, reload: touchRoutes, grpc: true, workloads: true},
+		{
+			name:      "nginx",
+			binary:    nginxPath,
+			version:   []string{"-v"},
+			command:   nginx,
+			reload:    signalled(syscall.SIGHUP),
+			grpc:      true,
+			workloads: true,
+		},
+		{
+			name:      "haproxy",
+			binary:    "haproxy",
+			version:   []string{"-v"},
+			command:   haproxy,
+			reload:    signalled(syscall.SIGUSR2),
+			grpc:      true,
+			workloads: true,
+		},
+		{
+			name:      "meshgw",
+			binary:    meshgw,
+			version:   []string{"version"},
+			command:   meshgwAgent,
+			reload:    touchRoutes,
+			grpc:      true,
+			workloads: true,
+		},
 		{name: "caddy", binary: "caddy", version: []string{"version"}, command: caddy, reload: caddyReload, grpc: true},
-		{name: "traefik", binary: "traefik", version: []string{"version"}, command: traefik, reload: touchTraefik, grpc: true},
+		{
+			name:    "traefik",
+			binary:  "traefik",
+			version: []string{"version"},
+			command: traefik,
+			reload:  touchTraefik,
+			grpc:    true,
+		},
 	}
 	if against != "" {
 		at := slices.IndexFunc(all, func(p *peer) bool { return p.name == "meshgw" })

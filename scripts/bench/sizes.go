@@ -48,16 +48,24 @@ func sizeCases() []sizeCase {
 	}
 	handshakes := requests{path: "/", tls: true, once: true, serverName: certificateHost(manyCertificates / 2)}
 	return []sizeCase{
-		{each("default settings, with the access log", "request", 16, requests{path: "/"}), "nginx", func(_ string, e *extras) error {
-			e.Log = true
-			return nil
-		}},
+		{
+			each("default settings, with the access log", "request", 16, requests{path: "/"}),
+			"nginx",
+			func(_ string, e *extras) error {
+				e.Log = true
+				return nil
+			},
+		},
 		{each("2,000 certificate files", "handshake", 4, handshakes), "nginx", writeCertificates},
 		{each("JWTs of 12,000 users", "request", 16, requests{path: "/private", tokens: true}), "haproxy", writeTokens},
-		{each("a User-Agent against 40 names", "request", 16, requests{path: "/", agent: browser}), "nginx", func(_ string, e *extras) error {
-			e.Bots = strings.ReplaceAll(botNames, " ", "|")
-			return nil
-		}},
+		{
+			each("a User-Agent against 40 names", "request", 16, requests{path: "/", agent: browser}),
+			"nginx",
+			func(_ string, e *extras) error {
+				e.Bots = strings.ReplaceAll(botNames, " ", "|")
+				return nil
+			},
+		},
 		{workload{name: "health checks of 2,000 endpoints", unit: "check"}, "haproxy", func(_ string, e *extras) error {
 			e.Checked = slices.Repeat([][]string{checkedAddrs()}, checkedUpstreams)
 			return nil

@@ -53,7 +53,11 @@ func (b *bench) tail(meshgw *peer) error {
 	got, err := b.latencyRounds(subjects, peers, 3000, func(name string) {
 		hasEdits.Store(name == meshgw.name || name == directWithEdits)
 	})
-	title := fmt.Sprintf("p99.9 at 3,000 requests/s, meshgw in a mesh of ten with an edit each second, %d rounds of %d s", b.rounds, b.seconds)
+	title := fmt.Sprintf(
+		"p99.9 at 3,000 requests/s, meshgw in a mesh of ten with an edit each second, %d rounds of %d s",
+		b.rounds,
+		b.seconds,
+	)
 	table(title, "", "ms", "ms above direct", "% stolen by the host", "failed")
 	for _, name := range append([]string{"direct"}, names(peers)...) {
 		above := slices.Clone(got[name]["p999"])

@@ -152,7 +152,13 @@ func (q requests) send(transport *http.Transport, p plan, header http.Header, bo
 	defer func() { _ = resp.Body.Close() }()
 	encoding := resp.Header.Get("Content-Encoding")
 	if resp.StatusCode != http.StatusOK || q.http2 != (resp.ProtoMajor == 2) || q.gzip != (encoding == "gzip") {
-		return 0, fmt.Errorf("%s: unexpected response %s %s with Content-Encoding %q", url, resp.Proto, resp.Status, encoding)
+		return 0, fmt.Errorf(
+			"%s: unexpected response %s %s with Content-Encoding %q",
+			url,
+			resp.Proto,
+			resp.Status,
+			encoding,
+		)
 	}
 	return io.CopyBuffer(struct{ io.Writer }{io.Discard}, resp.Body, buffer) // io.Discard would read in smaller pieces
 }

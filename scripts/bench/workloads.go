@@ -26,16 +26,77 @@ type workload struct {
 func workloads() []workload {
 	const perDownload, perUpload = downloadSize / mib, uploadSize / mib
 	return []workload{
-		{name: "download, HTTP/1.1", unit: "MiB", units: perDownload, clients: 2, client: requests{path: "/download"}.client},
-		{name: "download, HTTP/1.1 over TLS", unit: "MiB", units: perDownload, clients: 2, client: requests{path: "/download", tls: true}.client},
-		{name: "download, HTTP/2 over TLS", unit: "MiB", units: perDownload, clients: 2, client: requests{path: "/download", tls: true, http2: true}.client},
-		{name: "upload, HTTP/1.1", unit: "MiB", units: perUpload, clients: 2, client: requests{path: "/", upload: uploadSize}.client},
-		{name: "upload, HTTP/2 over TLS", unit: "MiB", units: perUpload, clients: 2, client: requests{path: "/", upload: uploadSize, tls: true, http2: true}.client},
-		{name: "POST of 16 KiB", unit: "request", units: 1, clients: 32, client: requests{path: "/", upload: 16 << 10}.client},
-		{name: "gzip of 32 KiB", unit: "request", units: 1, clients: 16, client: requests{path: "/json", gzip: true}.client, compressed: true},
-		{name: "TLS on both sides", unit: "request", units: 1, clients: 32, client: requests{path: "/secure", tls: true}.client},
-		{name: "one request per connection", unit: "request", units: 1, clients: 16, client: requests{path: "/", once: true}.client},
-		{name: "one request per connection, 20 bytes", unit: "request", units: 1, clients: 16, client: requests{path: "/tiny", once: true}.client},
+		{
+			name:    "download, HTTP/1.1",
+			unit:    "MiB",
+			units:   perDownload,
+			clients: 2,
+			client:  requests{path: "/download"}.client,
+		},
+		{
+			name:    "download, HTTP/1.1 over TLS",
+			unit:    "MiB",
+			units:   perDownload,
+			clients: 2,
+			client:  requests{path: "/download", tls: true}.client,
+		},
+		{
+			name:    "download, HTTP/2 over TLS",
+			unit:    "MiB",
+			units:   perDownload,
+			clients: 2,
+			client:  requests{path: "/download", tls: true, http2: true}.client,
+		},
+		{
+			name:    "upload, HTTP/1.1",
+			unit:    "MiB",
+			units:   perUpload,
+			clients: 2,
+			client:  requests{path: "/", upload: uploadSize}.client,
+		},
+		{
+			name:    "upload, HTTP/2 over TLS",
+			unit:    "MiB",
+			units:   perUpload,
+			clients: 2,
+			client:  requests{path: "/", upload: uploadSize, tls: true, http2: true}.client,
+		},
+		{
+			name:    "POST of 16 KiB",
+			unit:    "request",
+			units:   1,
+			clients: 32,
+			client:  requests{path: "/", upload: 16 << 10}.client,
+		},
+		{
+			name:       "gzip of 32 KiB",
+			unit:       "request",
+			units:      1,
+			clients:    16,
+			client:     requests{path: "/json", gzip: true}.client,
+			compressed: true,
+		},
+		{
+			name:    "TLS on both sides",
+			unit:    "request",
+			units:   1,
+			clients: 32,
+			client:  requests{path: "/secure", tls: true}.client,
+		},
+		{
+			name:    "one request per connection",
+			unit:    "request",
+			units:   1,
+			clients: 16,
+			client:  requests{path: "/", once: true}.client,
+		},
+		{
+			name:    "one request per connection, 20 bytes",
+			unit:    "request",
+			units:   1,
+			clients: 16,
+			client:  requests{path: "/tiny", once: true}.client,
+		},
 		{
 			name:    "server-sent events",
 			unit:    "event",
@@ -60,7 +121,11 @@ func (b *bench) workloads() error {
 	if err != nil {
 		return err
 	}
-	title := fmt.Sprintf("CPU time in µs, %d rounds of %d s; in brackets: to the better of nginx and HAProxy", b.rounds, b.seconds)
+	title := fmt.Sprintf(
+		"CPU time in µs, %d rounds of %d s; in brackets: to the better of nginx and HAProxy",
+		b.rounds,
+		b.seconds,
+	)
 	table(title,
 		append([]string{"workload", "per"}, names(peers)...)...)
 	for _, w := range workloads() {
@@ -119,7 +184,14 @@ func (b *bench) launchForWorkloads(peers []*peer, dir string, e extras) (subject
 	}
 	for i, p := range peers {
 		address := func(first int) string { return fmt.Sprintf("127.0.0.1:%d", first+i) }
-		s := &setup{Service: &upstream, Extras: e, Dir: filepath.Join(dir, p.name+"-workloads"), Listen: address(8100), Admin: address(8200), SecureListen: address(8400)}
+		s := &setup{
+			Service:      &upstream,
+			Extras:       e,
+			Dir:          filepath.Join(dir, p.name+"-workloads"),
+			Listen:       address(8100),
+			Admin:        address(8200),
+			SecureListen: address(8400),
+		}
 		run, err := b.serve(p, s, proxyCore)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", p.name, err)
@@ -131,7 +203,13 @@ func (b *bench) launchForWorkloads(peers []*peer, dir string, e extras) (subject
 
 // carry sends the traffic of a workload through a proxy.
 func (b *bench) carry(p *process, w workload, length time.Duration) (sum carried, err error) {
-	clients := plan{Workload: w.name, Addr: p.setup.Listen, SecureAddr: p.setup.SecureListen, Length: length, Tokens: p.setup.Extras.Tokens}
+	clients := plan{
+		Workload:   w.name,
+		Addr:       p.setup.Listen,
+		SecureAddr: p.setup.SecureListen,
+		Length:     length,
+		Tokens:     p.setup.Extras.Tokens,
+	}
 	if err = b.client(b.part("traffic", clients), &sum, nil); err == nil && sum.Units == 0 {
 		err = errors.New("no traffic went through")
 	}

@@ -53,7 +53,11 @@ func newCrowd(o options) (*crowd, error) {
 	}
 	names := map[string][]string{realHome: {realName}}
 	for i := range o.nodes - 1 {
-		p := &played{name: fmt.Sprintf("p%05d", i), region: fmt.Sprintf("r%d", i%o.regions), ip: net.IPv4(127, 3, byte(i/250), byte(i%250+1)).To4()}
+		p := &played{
+			name:   fmt.Sprintf("p%05d", i),
+			region: fmt.Sprintf("r%d", i%o.regions),
+			ip:     net.IPv4(127, 3, byte(i/250), byte(i%250+1)).To4(),
+		}
 		id := fmt.Sprintf("%032x", i+1)
 		at := p.ip.String()
 		own := roster.New(id, 1)
@@ -66,9 +70,14 @@ func newCrowd(o options) (*crowd, error) {
 			Phase:         roster.Serving,
 			Reports:       roster.NewestReports,
 			LimitMessages: roster.LimitPlans,
-			Listen:        roster.Listen{HTTP: at + ":8080", Admin: at + ":9901", Gossip: at + ":7947", RPC: at + ":7373"},
-			Listeners:     "http",
-			Routes:        roster.Routes{Version: 1, Digest: strings.Repeat("ab", 32), AppliedAt: 1},
+			Listen: roster.Listen{
+				HTTP:   at + ":8080",
+				Admin:  at + ":9901",
+				Gossip: at + ":7947",
+				RPC:    at + ":7373",
+			},
+			Listeners: "http",
+			Routes:    roster.Routes{Version: 1, Digest: strings.Repeat("ab", 32), AppliedAt: 1},
 		})
 		p.health = health.New(id, 1, p.region)
 		p.health.SetVerdicts(nil)

@@ -32,7 +32,12 @@ func main() {
 	var o options
 	flag.StringVar(&o.bin, "bin", "../bin/meshgw", "the program to measure")
 	flag.IntVar(&o.nodes, "nodes", 1000, "nodes of the mesh, all but one of them played")
-	flag.IntVar(&o.real, "real", 0, "start this many real nodes instead; 100 need two cores that have nothing else to do")
+	flag.IntVar(
+		&o.real,
+		"real",
+		0,
+		"start this many real nodes instead; 100 need two cores that have nothing else to do",
+	)
 	flag.IntVar(&o.upstreams, "upstreams", 200, "with 6 endpoints each")
 	flag.IntVar(&o.regions, "regions", 10, "")
 	flag.DurationVar(&o.window, "for", 10*time.Second, "how long each state is measured")

@@ -47,7 +47,11 @@ func routeTable(o options, checks string, edit int) ([]byte, error) {
 		if checks != "" {
 			upstream["health_check"] = map[string]string{"path": "/", "interval": checks}
 		}
-		route := map[string]any{"name": "route-" + name, "upstream": name, "match": []any{map[string]string{"path_prefix": "/" + name + "/"}}}
+		route := map[string]any{
+			"name":     "route-" + name,
+			"upstream": name,
+			"match":    []any{map[string]string{"path_prefix": "/" + name + "/"}},
+		}
 		if u == 0 {
 			route["response_headers"] = map[string]any{"set": map[string]string{"x-edit": strconv.Itoa(edit)}}
 		}

@@ -71,7 +71,11 @@ func measureReal(o options, dir string) error {
 	}); err != nil {
 		return err
 	}
-	fmt.Printf("%d nodes know each other %.0f s after the last one has started.\n\n", o.real, time.Since(began).Seconds())
+	fmt.Printf(
+		"%d nodes know each other %.0f s after the last one has started.\n\n",
+		o.real,
+		time.Since(began).Seconds(),
+	)
 	if err := edit(o, 0); err != nil {
 		return err
 	}
@@ -104,7 +108,11 @@ func printEdits(o options, sample []*node, idle use) error {
 		return err
 	}
 	each := window.Seconds() / edits / 1000
-	fmt.Printf("\nAn edit costs each %.1f kB, %.1f kB of it in streams.\n", (busy.sent-idle.sent)*each, (busy.streamed-idle.streamed)*each)
+	fmt.Printf(
+		"\nAn edit costs each %.1f kB, %.1f kB of it in streams.\n",
+		(busy.sent-idle.sent)*each,
+		(busy.streamed-idle.streamed)*each,
+	)
 	return nil
 }
 

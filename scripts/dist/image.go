@@ -150,7 +150,14 @@ func (r *release) imageFiles(t target, p *program) ([]byte, error) {
 	}
 	var files bytes.Buffer
 	data := tar.NewWriter(&files)
-	header := &tar.Header{Typeflag: tar.TypeDir, Name: "data/", Mode: 0o700, Uid: imageUser, Gid: imageUser, ModTime: r.time}
+	header := &tar.Header{
+		Typeflag: tar.TypeDir,
+		Name:     "data/",
+		Mode:     0o700,
+		Uid:      imageUser,
+		Gid:      imageUser,
+		ModTime:  r.time,
+	}
 	if err := data.WriteHeader(header); err != nil {
 		return nil, err
 	}

@@ -19,9 +19,18 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	var r release
-	platforms := flag.String("platforms", "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64", "`LIST` of systems and processors to build for")
+	platforms := flag.String(
+		"platforms",
+		"linux/amd64,linux/arm64,darwin/amd64,darwin/arm64",
+		"`LIST` of systems and processors to build for",
+	)
 	flag.StringVar(&r.dir, "out", "dist", "`DIRECTORY` to write to; what is in it is deleted")
-	flag.StringVar(&r.only, "only", "", "build only the archives, packages and images of these `PROGRAMS`, separated by commas")
+	flag.StringVar(
+		&r.only,
+		"only",
+		"",
+		"build only the archives, packages and images of these `PROGRAMS`, separated by commas",
+	)
 	flag.Parse()
 	for platform := range strings.SplitSeq(*platforms, ",") {
 		system, arch, _ := strings.Cut(platform, "/")

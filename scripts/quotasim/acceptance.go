@@ -20,7 +20,13 @@ func requirements() []requirement {
 	over := func(r result) string { return fmt.Sprintf("%.1f %% / %.1f %%", r.overShort, r.overLong) }
 	total := func(r result) string { return fmt.Sprintf("%+.1f .. %+.1f %%", r.totalLow, r.totalHigh) }
 	all := func(r result) string {
-		return fmt.Sprintf("over %.1f / %.1f %%, total %+.1f .. %+.1f %%", r.overShort, r.overLong, r.totalLow, r.totalHigh)
+		return fmt.Sprintf(
+			"over %.1f / %.1f %%, total %+.1f .. %+.1f %%",
+			r.overShort,
+			r.overLong,
+			r.totalLow,
+			r.totalHigh,
+		)
 	}
 	refused := func(r result) string { return fmt.Sprintf("%.2f %%", r.refused) }
 	recovery := func(r result) string {
@@ -122,7 +128,13 @@ func requirements() []requirement {
 			"15 50/50 split 30 s and heal, equal: over 1 s <= 40 % in the 4 s around the cut only, 10 s <= 6 %, settled <= 1 %",
 			[]string{"part50-equal-N10"},
 			func(r result) string {
-				return fmt.Sprintf("over %.1f %%, away from the cut %.1f %%, 10 s %.1f %%, settled %.1f %%", r.overShort, r.overShortLater, r.overLong, r.overSettled)
+				return fmt.Sprintf(
+					"over %.1f %%, away from the cut %.1f %%, 10 s %.1f %%, settled %.1f %%",
+					r.overShort,
+					r.overShortLater,
+					r.overLong,
+					r.overSettled,
+				)
 			},
 			func(r result) bool {
 				return r.overShort <= 40 && r.overShortLater <= 0 && r.overLong <= 6 && r.overSettled <= 1
@@ -295,7 +307,11 @@ func printAcceptance(only string, first uint64, seeds int) {
 	}
 	fmt.Printf("| 22 clocks off by up to 5 s: every decision the same | identical: %v | %s |\n", same, verdict(same))
 	b := tenantsTraffic(first)
-	fmt.Printf("| 24 10,000 Zipf tenants, 20,000 requests/s, N=50: <= 150 kB/s per node | %.0f kB/s | %s |\n", b/1000, verdict(b <= 150e3))
+	fmt.Printf(
+		"| 24 10,000 Zipf tenants, 20,000 requests/s, N=50: <= 150 kB/s per node | %.0f kB/s | %s |\n",
+		b/1000,
+		verdict(b <= 150e3),
+	)
 }
 
 // clockSkewIgnored reports whether two runs that differ only in the nodes' clocks have

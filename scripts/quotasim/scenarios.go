@@ -258,7 +258,12 @@ func scenarios() []scenario {
 		nodes:    10,
 		duration: 40 * sec,
 		demand:   equal(2000),
-		faults:   []fault{{10 * sec, restart, 0}, {15 * sec, restart, 1}, {20 * sec, restart, 2}, {25 * sec, restart, 3}},
+		faults: []fault{
+			{10 * sec, restart, 0},
+			{15 * sec, restart, 1},
+			{20 * sec, restart, 2},
+			{25 * sec, restart, 3},
+		},
 	})
 	for i := range 10 { // one of the ten is the home
 		kinds := map[string]faultKind{"unheard": dropOutbound, "deaf": dropInbound, "overloaded": overload}

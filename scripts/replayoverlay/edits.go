@@ -36,7 +36,11 @@ func replayCollect(gp *g) {
 
 `),
 		after(file, "\tgp.bubble = bubble\n\tdefer func() {\n", "\t\treplaying = false\n"),
-		before(file, "\t// This is newproc, but ", "\treplaying = true\n\treplayCollect(gp)\n\tcollectedAt := bubble.now\n\n"),
+		before(
+			file,
+			"\t// This is newproc, but ",
+			"\treplaying = true\n\treplayCollect(gp)\n\tcollectedAt := bubble.now\n\n",
+		),
 		after(file, "\tfor {\n\t\tunlock(&bubble.mu)\n", `		if bubble.now-collectedAt >= 10e9 {
 			collectedAt = bubble.now
 			replayCollect(gp)
@@ -93,7 +97,11 @@ func schedulerEdits() []edit {
 		return
 	}
 `),
-		{file: "runtime/proc.go", find: "if pp.schedtick%61 == 0 &&", replace: "if !replaying && pp.schedtick%61 == 0 &&"},
+		{
+			file:    "runtime/proc.go",
+			find:    "if pp.schedtick%61 == 0 &&",
+			replace: "if !replaying && pp.schedtick%61 == 0 &&",
+		},
 		// Real timers wait until the bubble has ended.
 		after("runtime/time.go", checkTimers, "\tif replaying && bubble == nil {\n\t\treturn now, 0, false\n\t}\n"),
 		// A mutex never enters its starvation mode.

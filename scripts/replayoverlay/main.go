@@ -50,7 +50,11 @@ func run(dir string) error {
 // writeOverlay writes the edited files of a Go installation to dir, and lists them in overlay.json.
 func writeOverlay(dir, goVersion, goroot string) error {
 	if version.Lang(goVersion) != supportedGo {
-		return fmt.Errorf("replaying needs %s, but this is %s; install that release, or port scripts/replayoverlay", supportedGo, goVersion)
+		return fmt.Errorf(
+			"replaying needs %s, but this is %s; install that release, or port scripts/replayoverlay",
+			supportedGo,
+			goVersion,
+		)
 	}
 	sources, err := editSources(goroot)
 	if err != nil {
