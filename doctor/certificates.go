@@ -41,7 +41,8 @@ func (r Survey) certificates() api.Check {
 			if next.IsZero() || cert.Until.Before(next) {
 				next = cert.Until
 			}
-			if r.Now.After(cert.ReplaceBy()) && !r.hasFailedOrder(cert) && (cert.Use != "mesh" || a.RenewalError == "") {
+			hasRenewalError := cert.Use == "mesh" && a.RenewalError != ""
+			if r.Now.After(cert.ReplaceBy()) && !r.hasFailedOrder(cert) && !hasRenewalError {
 				ends.add(cert, a.Node, time.Time{})
 			}
 		}
@@ -162,7 +163,8 @@ func (r Survey) differingCerts() (all []api.Finding) {
 	for _, a := range r.Answers {
 		for _, cert := range a.Certificates {
 			switch {
-			case cert.Use == "mesh", cert.Use == ByACME, strings.HasPrefix(cert.Use, OfUpstream): // each node or endpoint may have one of its own
+			case cert.Use == "mesh", cert.Use == ByACME, strings.HasPrefix(cert.Use, OfUpstream):
+				// Each node or endpoint may have its own certificate.
 			case cert.Use == "mesh_ca": // see differingCAs
 			default:
 				key := [2]string{cert.Use, cert.Names}
@@ -173,7 +175,8 @@ func (r Survey) differingCerts() (all []api.Finding) {
 			}
 		}
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(prints), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
+	compare := func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }
+	for _, key := range slices.SortedFunc(maps.Keys(prints), compare) {
 		if len(prints[key]) > 1 {
 			all = append(all, api.Finding{
 				What:  fmt.Sprintf("%s for %s differs between nodes: %s", certificateName(key[0]), key[1], describeGroups(prints[key])),

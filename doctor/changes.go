@@ -66,8 +66,9 @@ func (r Survey) harmFinding(routes []*routeShares) api.Finding {
 		fate = "have failed"
 		filter.Status = "failed"
 	}
+	requests := plural(int(h.Requests), unit(worst.TCP))
 	what := fmt.Sprintf("since version %s, %s ago, %s on route %s %s (%s)",
-		h.Version, h.Age.Round(time.Second), plural(int(h.Requests), unit(worst.TCP)), worst.Name, fate, percent(h.Share))
+		h.Version, h.Age.Round(time.Second), requests, worst.Name, fate, percent(h.Share))
 	switch {
 	case h.Unrouted && h.Deletes:
 		what += ": the change has deleted the route"
@@ -84,7 +85,13 @@ func (r Survey) harmFinding(routes []*routeShares) api.Finding {
 	if len(routes) > 1 {
 		what += "; there is trouble" + onRoutes(namesOf(routes[1:])) + " too"
 	}
-	return api.Finding{What: what, Nodes: nodes, Since: r.Now.Add(-h.Age), Next: next, Requests: filter.Query().Encode()}
+	return api.Finding{
+		What:     what,
+		Nodes:    nodes,
+		Since:    r.Now.Add(-h.Age),
+		Next:     next,
+		Requests: filter.Query().Encode(),
+	}
 }
 
 // addOlderBlames adds the changes that nodes of older releases blame. Those nodes blame a change for three errors, so

@@ -54,7 +54,13 @@ func Diagnose(r Survey) api.Diagnosis {
 		Nodes:      []string{},
 		Unanswered: []api.Unanswered{},
 		Checks: []api.Check{
-			r.routes(shares), r.upstreams(shares), r.members(), r.load(), r.failures(shares), r.certificates(), r.traffic(shares),
+			r.routes(shares),
+			r.upstreams(shares),
+			r.members(),
+			r.load(),
+			r.failures(shares),
+			r.certificates(),
+			r.traffic(shares),
 		},
 	}
 	for _, a := range r.Answers {

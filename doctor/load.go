@@ -61,7 +61,11 @@ func (r Survey) load() api.Check {
 		if len(nodes) > 1 && !slices.Contains([]string{UpstreamBusy, LimitUsers, LimitTraffic, LimitKeys}, of.what) {
 			upTo = "up to "
 		}
-		c.Findings = append(c.Findings, api.Finding{What: joinSome(nodes) + ": " + upTo + describeUse(worst[of]), Nodes: nodes, Next: nextForUse(worst[of])})
+		c.Findings = append(c.Findings, api.Finding{
+			What:  joinSome(nodes) + ": " + upTo + describeUse(worst[of]),
+			Nodes: nodes,
+			Next:  nextForUse(worst[of]),
+		})
 	}
 	for _, s := range r.Silent {
 		if s.Status == api.MemberAlive && s.Descriptors >= threshold(Descriptors) {
@@ -89,8 +93,10 @@ func (r Survey) sheddingNodes() []api.Finding {
 		return nil
 	}
 	n := len(nodes)
+	rejects := verb(n, "is overloaded and rejects", "are overloaded and reject")
 	return []api.Finding{{
-		What:  fmt.Sprintf("%s %s some of %s requests, because %s out of CPU", joinSome(nodes), verb(n, "is overloaded and rejects", "are overloaded and reject"), verb(n, "its", "their"), verb(n, "it is", "they are")),
+		What: fmt.Sprintf("%s %s some of %s requests, because %s out of CPU",
+			joinSome(nodes), rejects, verb(n, "its", "their"), verb(n, "it is", "they are")),
 		Nodes: nodes,
 		Next:  showTop,
 	}}

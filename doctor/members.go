@@ -27,7 +27,11 @@ func (r Survey) members() api.Check {
 		c.Summary = fmt.Sprintf("%d of %s responded", len(r.Answers), plural(len(r.Answers)+len(r.Silent), "node"))
 	}
 	for _, u := range r.Unsupported {
-		c.Findings = append(c.Findings, api.Finding{What: u.Name + " " + u.Reason, Nodes: []string{u.Name}, Next: showStatus})
+		c.Findings = append(c.Findings, api.Finding{
+			What:  u.Name + " " + u.Reason,
+			Nodes: []string{u.Name},
+			Next:  showStatus,
+		})
 	}
 	strays := r.strays()
 	c.Findings = append(c.Findings, strayFindings(strays)...)
@@ -106,7 +110,8 @@ func (r Survey) silentMembers(lost groups[string], strays groups[Stray]) (all []
 	for _, kind := range silent.keys {
 		names := silent.nodes[kind]
 		found := api.Finding{
-			What:  fmt.Sprintf("%s %s alive in gossip, but %s not respond: %s", joinSome(names), verb(len(names), "is", "are"), verb(len(names), "does", "do"), full[kind]),
+			What: fmt.Sprintf("%s %s alive in gossip, but %s not respond: %s",
+				joinSome(names), verb(len(names), "is", "are"), verb(len(names), "does", "do"), full[kind]),
 			Nodes: names,
 			Next:  showStatus,
 		}
@@ -266,7 +271,9 @@ func (r Survey) strays() (strays groups[Stray]) {
 	strays.keys = slices.DeleteFunc(strays.keys, func(s Stray) bool {
 		return (len(strays.nodes[s]) == 1 && r.reached(s.Name)) || r.wasOnlyLate(s, strays.nodes[s])
 	})
-	slices.SortFunc(strays.keys, func(a, b Stray) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.From, b.From)) })
+	slices.SortFunc(strays.keys, func(a, b Stray) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.From, b.From))
+	})
 	return strays
 }
 
@@ -277,7 +284,10 @@ func (r Survey) wasOnlyLate(s Stray, reporters []string) bool {
 	if host != s.From {
 		return false
 	}
-	return isLoopback(host) || (slices.Contains(reporters, r.Node) && r.responded(s.Name) && r.reached(s.Name))
+	if isLoopback(host) {
+		return true
+	}
+	return slices.Contains(reporters, r.Node) && r.responded(s.Name) && r.reached(s.Name)
 }
 
 func isLoopback(host string) bool { return net.ParseIP(host).IsLoopback() }
@@ -338,7 +348,13 @@ func (r Survey) links(lost groups[string], strays groups[Stray]) (all []api.Find
 	for _, a := range r.Answers {
 		for _, m := range a.Members {
 			pair := [2]string{min(a.Node, m.Name), max(a.Node, m.Name)}
-			if m.Status != api.MemberAlive || m.Reached || reported[pair] || slices.Contains(lost.keys, m.Name) || r.isUnreachable(m.Name) || isStray(strays, m.Name) || isStray(strays, a.Node) {
+			if m.Status != api.MemberAlive || m.Reached || reported[pair] {
+				continue
+			}
+			if slices.Contains(lost.keys, m.Name) || r.isUnreachable(m.Name) {
+				continue
+			}
+			if isStray(strays, m.Name) || isStray(strays, a.Node) {
 				continue
 			}
 			reported[pair] = true
@@ -408,7 +424,8 @@ func (r Survey) clocks() (all []api.Finding) {
 		all = append(all, wrongClock(a.Node, off, "that of "+r.Node))
 		wrong, offs = append(wrong, a.Node), append(offs, off)
 	}
-	if len(wrong) > 1 && 2*len(wrong) > len(r.Answers) && slices.Min(offs) > 0 == (slices.Max(offs) > 0) {
+	mostAreWrong := len(wrong) > 1 && 2*len(wrong) > len(r.Answers)
+	if mostAreWrong && (slices.Min(offs) > 0) == (slices.Max(offs) > 0) { // all are off in the same direction
 		return []api.Finding{wrongClock(r.Node, -offs[0], "those of "+joinSome(wrong))}
 	}
 	return all

@@ -73,7 +73,10 @@ func Remember(past []Past, d api.Diagnosis) []Past {
 	}
 	past = slices.DeleteFunc(past, func(p Past) bool {
 		age := d.Time.Sub(p.Last)
-		return age > rememberFor || (age > apart && !p.counts()) || age < -apart // after the clock was set back
+		isTooOld := age > rememberFor
+		wasTooShort := age > apart && !p.counts()
+		isInFuture := age < -apart // the clock was set back
+		return isTooOld || wasTooShort || isInFuture
 	})
 	slices.SortFunc(past, func(a, b Past) int { return b.Last.Compare(a.Last) })
 	return past[:min(len(past), maxPast)]
@@ -209,6 +212,8 @@ func (r Survey) past(check string) (all []Past) {
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Past) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.What, b.What)) })
+	slices.SortStableFunc(all, func(a, b Past) int {
+		return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.What, b.What))
+	})
 	return all
 }

@@ -75,7 +75,8 @@ func commandFor(p api.Pending, node string) string {
 		return onNode(node, diffFile(p.Name))
 	case p.Kind == "file" && strings.Contains(p.Reason, "removed from the file but not deleted"):
 		return onNode(node, diffFile(p.Name)+" --prune")
-	case p.Kind == "file" && strings.Contains(p.Reason, "until all nodes can serve it"): // it asks them again
+	case p.Kind == "file" && strings.Contains(p.Reason, "until all nodes can serve it"):
+		// The command asks the nodes again.
 		return onNode(node, diffFile(p.Name))
 	case p.Kind == "file" && strings.Contains(p.Reason, "trial "):
 		return showTrial
@@ -132,7 +133,8 @@ func (r Survey) laggingNodes(version uint64, digest string) []api.DriftNode {
 	var lasting []api.DriftNode
 	for _, lag := range all {
 		own := self[lag.Name].Pending
-		if slices.ContainsFunc(own, endedProcess) || (lag.VersionsBehind == 0 && len(own) == 1 && isSetting(own[0])) {
+		lacksOnlySetting := lag.VersionsBehind == 0 && len(own) == 1 && isSetting(own[0])
+		if slices.ContainsFunc(own, endedProcess) || lacksOnlySetting {
 			continue
 		}
 		if lag.VersionsBehind > 1 || lag.Reason != notReceived || r.Now.Sub(lag.Since) > driftDelay {

@@ -174,7 +174,11 @@ func (r Survey) incompleteStarts() (all []api.Finding) {
 			})
 		}
 		if why := a.Unfinished.NotReady; why != "" {
-			all = append(all, api.Finding{What: fmt.Sprintf("%s has not become ready since it started: %s", a.Node, why), Nodes: []string{a.Node}, Next: showStatus})
+			all = append(all, api.Finding{
+				What:  fmt.Sprintf("%s has not become ready since it started: %s", a.Node, why),
+				Nodes: []string{a.Node},
+				Next:  showStatus,
+			})
 		}
 	}
 	return all

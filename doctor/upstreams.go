@@ -19,7 +19,13 @@ func (r Survey) upstreams(routes []*routeShares) api.Check {
 	u := r.collectUpstreams()
 	c := api.Check{Name: api.CheckUpstreams, Summary: u.summary()}
 	found := slices.Concat(
-		u.overloaded(), r.failingRegions(), r.hangingEndpoints(), u.down(), u.outOfService(), r.reuseFailures(), r.closedRegions(),
+		u.overloaded(),
+		r.failingRegions(),
+		r.hangingEndpoints(),
+		u.down(),
+		u.outOfService(),
+		r.reuseFailures(),
+		r.closedRegions(),
 	)
 	for _, f := range found {
 		if isBrokenByChange(f, routes) {

@@ -42,7 +42,8 @@ func (j *joiner) resolveConflicts(ctx context.Context) {
 			since[c] = now
 		}
 		s := j.members.serf.Load()
-		if !known || now.Sub(first) < conflictTimeout || s == nil || !j.hasMoved(ctx, c) {
+		hasLasted := known && now.Sub(first) >= conflictTimeout
+		if !hasLasted || s == nil || !j.hasMoved(ctx, c) {
 			continue
 		}
 		delete(since, c)

@@ -91,7 +91,8 @@ func (c *callerChecks) unreachable(now time.Time) (all []UnreachableCaller) {
 		switch {
 		case now.Sub(check.calledAt) > callerExpiry:
 			delete(c.byName, name)
-		case check.reached == wire.ReachedNo && check.calledAt.After(check.failingSince): // it called after a failed check, so it is alive
+		case check.reached == wire.ReachedNo && check.calledAt.After(check.failingSince):
+			// The node has called after a failed check, so it is alive.
 			all = append(all, UnreachableCaller{Name: name, Addr: check.caller.Advertised, From: check.from})
 		}
 	}

@@ -48,7 +48,9 @@ func (m *membership) eventLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-tick.C:
-			if s := m.serf.Load(); s != nil && (now.Sub(refreshed) >= refreshInterval || !m.list.Load().hasStatusesOf(s.serf().Members())) {
+			s := m.serf.Load()
+			isDue := now.Sub(refreshed) >= refreshInterval
+			if s != nil && (isDue || !m.list.Load().hasStatusesOf(s.serf().Members())) {
 				m.refresh(s)
 				refreshed = now
 			}

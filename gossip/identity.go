@@ -58,7 +58,8 @@ func (j *joiner) serveIdentity(request []byte, from net.Addr) ([]byte, error) {
 		offer(j.searchingPeers, caller.SearchesFrom) // if the queue is full, the peer will call again
 	}
 	answer := wire.IdentityAnswer{Identity: j.identity(), AliveAt: aliveAt}
-	if ip, _, err := net.SplitHostPort(from.String()); err == nil && caller.Advertised != "" && caller.RunID != j.runID {
+	ip, _, err := net.SplitHostPort(from.String())
+	if err == nil && caller.Advertised != "" && caller.RunID != j.runID {
 		answer.CalledFrom, answer.Reached = ip, j.callerChecks.record(caller, ip, time.Now())
 	}
 	return answer.Encode(), nil

@@ -161,7 +161,8 @@ func (j *joiner) joinMissing(ctx context.Context) (missing bool, err error) {
 		// mesh may have been stopped together.
 		if j.members.aliveAddr(p.Name) == "" && (early || p.Left.IsZero()) {
 			addrs = append(addrs, p.Addr)
-			missing = missing || time.Since(p.Seen) < missingWindow || (alone && early)
+			wasSeenRecently := time.Since(p.Seen) < missingWindow
+			missing = missing || wasSeenRecently || (alone && early)
 		}
 	}
 	rand.Shuffle(len(addrs), func(i, k int) { addrs[i], addrs[k] = addrs[k], addrs[i] })
@@ -276,7 +277,8 @@ func (j *joiner) nameInUse(holder wire.Identity, addr string) error {
 // checkID returns ErrIDInUse if another running node has this node's id. Only the node
 // whose name sorts last gets the error, so that one of the two remains.
 func (j *joiner) checkID(peer wire.Identity, addr string) error {
-	if peer.ID == "" || peer.ID != j.cfg.ID || peer.RunID == j.runID || peer.Name >= j.cfg.Name {
+	hasSameID := peer.ID != "" && peer.ID == j.cfg.ID
+	if !hasSameID || peer.RunID == j.runID || peer.Name >= j.cfg.Name {
 		return nil
 	}
 	return fmt.Errorf("%w: %s at %s has the same id, because the data directory of one node was copied to the other", ErrIDInUse, peer.Name, addr)
@@ -295,7 +297,10 @@ func (j *joiner) join(ctx context.Context, addr string, evenIfMember bool) {
 		return
 	}
 	s := j.members.serf.Load()
-	if s == nil || (!evenIfMember && len(j.members.peers()) > maxExchangePeers && j.members.aliveName(addr) != "") {
+	if s == nil {
+		return
+	}
+	if !evenIfMember && len(j.members.peers()) > maxExchangePeers && j.members.aliveName(addr) != "" {
 		return
 	}
 	if _, err := s.agent.Join([]string{addr}, false); err != nil {

@@ -30,7 +30,9 @@ func (f *keyringFile) keep(ring *memberlist.Keyring) error {
 	keys := ring.GetKeys()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(keys) == 0 || f.saved == &keys[0] || (f.err != nil && time.Since(f.failedAt) < saveAgainAfter) {
+	isUnchanged := len(keys) == 0 || f.saved == &keys[0]
+	hasJustFailed := f.err != nil && time.Since(f.failedAt) < saveAgainAfter
+	if isUnchanged || hasJustFailed {
 		return f.err
 	}
 	content, _ := json.MarshalIndent(keys, "", "  ") // never fails

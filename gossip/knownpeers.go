@@ -80,7 +80,9 @@ func (k *knownPeers) trim() {
 		if a.Left.IsZero() != b.Left.IsZero() {
 			return cmp.Compare(a.Left.Unix(), b.Left.Unix())
 		}
-		return cmp.Or(b.Seen.Compare(a.Seen), cmp.Compare(maphash.String(k.draw, a.Name), maphash.String(k.draw, b.Name)))
+		drawA := maphash.String(k.draw, a.Name)
+		drawB := maphash.String(k.draw, b.Name)
+		return cmp.Or(b.Seen.Compare(a.Seen), cmp.Compare(drawA, drawB))
 	})
 	for _, p := range all[maxKnownPeers:] {
 		delete(k.peers, p.Name)

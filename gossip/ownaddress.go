@@ -174,7 +174,8 @@ func (a *ownAddress) advertised(bound net.Addr) (string, error) {
 func (a *ownAddress) isDetected() bool {
 	host, _, err := net.SplitHostPort(cmp.Or(a.cfg.Advertise, a.cfg.Bind))
 	ip := net.ParseIP(host)
-	return err == nil && (host == "" || (ip != nil && ip.IsUnspecified()))
+	isWildcard := host == "" || (ip != nil && ip.IsUnspecified())
+	return err == nil && isWildcard
 }
 
 // detect returns the best address of this machine, or loopback if it has none. held
@@ -225,7 +226,8 @@ func (a *ownAddress) watch(ctx context.Context) {
 			return
 		}
 		found, held, err := a.detect(at.Addr())
-		if err != nil || found == at.Addr() || found.IsLoopback() || (held && a.hints.reachedWithin(callerExpiry)) { // no network, or the old address still works
+		hasOtherAddr := err == nil && found != at.Addr() && !found.IsLoopback()
+		if !hasOtherAddr || (held && a.hints.reachedWithin(callerExpiry)) { // the old address may still work
 			next = netip.Addr{}
 			continue
 		}

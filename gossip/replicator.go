@@ -72,7 +72,15 @@ type replica struct {
 }
 
 func newReplica(name string, state State, members *membership) *replica {
-	r := &replica{name: name, state: state, inbox: make(chan wire.Message, 512), outOfSync: make(chan wire.Message, 16), wake: make(chan struct{}, 1), synced: make(chan struct{}), pushLimit: tokenBucket{rate: 250}}
+	r := &replica{
+		name:      name,
+		state:     state,
+		inbox:     make(chan wire.Message, 512),
+		outOfSync: make(chan wire.Message, 16),
+		wake:      make(chan struct{}, 1),
+		synced:    make(chan struct{}),
+		pushLimit: tokenBucket{rate: 250},
+	}
 	r.serving = make(chan struct{}, maxServing)
 	r.longExchange = make(chan struct{}, 1)
 	r.broadcasts.RetransmitMult = 4

@@ -46,7 +46,10 @@ func (rep *replicator) antiEntropyLoop(ctx context.Context) {
 
 // hashMessage returns the hashes of this node's replicas and member list.
 func (rep *replicator) hashMessage() wire.Message {
-	msg := wire.Message{Sender: rep.Addr(), Hashes: []wire.StateHash{{State: memberListName, Sum: rep.members.list.Load().hash}}}
+	msg := wire.Message{
+		Sender: rep.Addr(),
+		Hashes: []wire.StateHash{{State: memberListName, Sum: rep.members.list.Load().hash}},
+	}
 	for _, r := range rep.replicas {
 		msg.Hashes = append(msg.Hashes, r.hash())
 	}

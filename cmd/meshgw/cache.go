@@ -76,7 +76,8 @@ func cacheLine() featureLine { return featureLine{name: "cache", print: printCac
 func printCache(w io.Writer, s api.Status) {
 	const mib = 1 << 20
 	if c, used := s.Cache(); used {
+		entries := count(int(c.Entries), "response")
 		printf(w, "cache\thits %d, revalidated %d, misses %d; %s in %.1f of %.1f MiB\n",
-			c.Hits, c.Revalidated, c.Misses, count(int(c.Entries), "response"), float64(c.Bytes)/mib, float64(c.Capacity)/mib)
+			c.Hits, c.Revalidated, c.Misses, entries, float64(c.Bytes)/mib, float64(c.Capacity)/mib)
 	}
 }

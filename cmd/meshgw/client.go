@@ -52,7 +52,8 @@ func (t *clientFlags) client() (*api.Client, error) {
 	if token == "" {
 		transport = &localAuth{next: transport}
 	}
-	c, err := api.New(viaLoopback(cmp.Or(t.admin, os.Getenv("MESHGW_ADMIN"), api.DefaultURL)), token, &http.Client{Transport: transport})
+	address := viaLoopback(cmp.Or(t.admin, os.Getenv("MESHGW_ADMIN"), api.DefaultURL))
+	c, err := api.New(address, token, &http.Client{Transport: transport})
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errUsage, err)
 	}

@@ -55,7 +55,8 @@ func colorStates(lines []byte) []byte {
 	for _, word := range firstWordOfCell.FindAllSubmatchIndex(lines, -1) {
 		from, to := word[2], word[3]
 		color := colors[string(lines[from:to])]
-		if color == "" || (!bytes.HasPrefix(lines[to:], []byte("  ")) && !bytes.HasPrefix(lines[to:], []byte("\n"))) {
+		endsCell := bytes.HasPrefix(lines[to:], []byte("  ")) || bytes.HasPrefix(lines[to:], []byte("\n"))
+		if color == "" || !endsCell {
 			continue
 		}
 		out = append(append(out, lines[copied:from]...), color...)

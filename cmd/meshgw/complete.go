@@ -61,7 +61,14 @@ func (source nameSource) completeFirstArgument(cmd *cobra.Command, args []string
 // would garble the command line.
 func (source nameSource) complete(cmd *cobra.Command, _ []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	flag := func(name string) string { return cmd.Flag(name).Value.String() }
-	client, err := (&clientFlags{admin: flag("admin"), token: flag("token"), ca: flag("ca"), cert: flag("cert"), key: flag("key")}).client()
+	flags := &clientFlags{
+		admin: flag("admin"),
+		token: flag("token"),
+		ca:    flag("ca"),
+		cert:  flag("cert"),
+		key:   flag("key"),
+	}
+	client, err := flags.client()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

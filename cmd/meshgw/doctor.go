@@ -35,7 +35,9 @@ rejected the request.`,
 		if err != nil {
 			return diagnosisFailed{err}
 		}
-		err = show(cmd.OutOrStdout(), output.value, d, func(w io.Writer, d api.Diagnosis) error { return printDiagnosis(w, d, clientArgs(cmd)) })
+		err = show(cmd.OutOrStdout(), output.value, d, func(w io.Writer, d api.Diagnosis) error {
+			return printDiagnosis(w, d, clientArgs(cmd))
+		})
 		return failIf(!d.OK, err)
 	})
 }

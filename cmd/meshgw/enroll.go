@@ -199,14 +199,20 @@ machine joins. The mesh must have been set up with 'meshgw init'.`,
 		if *machines < 1 {
 			return fmt.Errorf("%w: --count must be at least 1", errUsage)
 		}
-		invitation, err := client.Invite(cmd.Context(), api.InviteRequest{Count: *machines, TTL: ttl.String(), Region: *region, Addresses: *addresses})
+		invitation, err := client.Invite(cmd.Context(), api.InviteRequest{
+			Count:     *machines,
+			TTL:       ttl.String(),
+			Region:    *region,
+			Addresses: *addresses,
+		})
 		if err != nil {
 			return asUsageError(err)
 		}
 		return show(cmd.OutOrStdout(), output.value, invitation, func(w io.Writer, i api.Invitation) error {
 			// The explanation goes to standard error, so that scripts get only the command.
+			expires := i.Expires.UTC().Format(time.DateTime + " MST")
 			printf(cmd.ErrOrStderr(), "Run this command as root on %s before %s. It connects to %s at %s.\n",
-				count(i.Count, "new machine"), i.Expires.UTC().Format(time.DateTime+" MST"), i.Node, strings.Join(i.Addresses, " or "))
+				count(i.Count, "new machine"), expires, i.Node, strings.Join(i.Addresses, " or "))
 			printf(w, "meshgw join %s\n", i.Token)
 			return nil
 		})
@@ -221,7 +227,8 @@ func printInvitations(w io.Writer, open api.OpenInvitations) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	printf(table, "ID\tEXPIRES\tUSED\tREGION\n")
 	for _, i := range open.Invitations {
-		printf(table, "%s\t%s\t%d of %d\t%s\n", i.ID, i.Expires.UTC().Format(time.DateTime+" MST"), i.Used, i.Count, cmp.Or(i.Region, "-"))
+		expires := i.Expires.UTC().Format(time.DateTime + " MST")
+		printf(table, "%s\t%s\t%d of %d\t%s\n", i.ID, expires, i.Used, i.Count, cmp.Or(i.Region, "-"))
 	}
 	return table.Flush()
 }

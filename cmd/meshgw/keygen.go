@@ -53,7 +53,8 @@ func makeSecret(cmd *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
-	made, err := cluster.Keep(cmd.Context(), name, map[string][]byte{"keyring.json": fmt.Appendf(nil, "[%q]", newKey()), "token": []byte(rand.Text())})
+	data := map[string][]byte{"keyring.json": fmt.Appendf(nil, "[%q]", newKey()), "token": []byte(rand.Text())}
+	made, err := cluster.Keep(cmd.Context(), name, data)
 	if err != nil {
 		return fmt.Errorf("make the secret %s: %w", name, err)
 	}

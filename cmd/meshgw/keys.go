@@ -50,7 +50,8 @@ func printKeys(w io.Writer, keys api.GossipKeys) error {
 }
 
 func keyChangeCommand(use, short string, args cobra.PositionalArgs, change func(*api.Client, context.Context, string) (api.KeyChange, error)) *cobra.Command {
-	cmd := &cobra.Command{Use: use, Short: short, Example: "  meshgw keys " + strings.NewReplacer("[", "", "]", "", "FINGERPRINT", "5f0c1d2e3a4b5c6d").Replace(use), Args: args}
+	example := strings.NewReplacer("[", "", "]", "", "FINGERPRINT", "5f0c1d2e3a4b5c6d").Replace(use)
+	cmd := &cobra.Command{Use: use, Short: short, Example: "  meshgw keys " + example, Args: args}
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		c, err := change(client, cmd.Context(), strings.Join(args, ""))
 		if err != nil {
@@ -109,7 +110,8 @@ func (r *keyRotation) run(ctx context.Context) error {
 	}
 	key := change.Fingerprint
 	printf(r.out, "new key %s\n", key)
-	if err := r.until(ctx, "have the new key", key, r.client.InstallKey, func(k api.GossipKey) []string { return k.Nodes }); err != nil {
+	holders := func(k api.GossipKey) []string { return k.Nodes }
+	if err := r.until(ctx, "have the new key", key, r.client.InstallKey, holders); err != nil {
 		return err
 	}
 	use := func(ctx context.Context, key string) (api.KeyChange, error) {

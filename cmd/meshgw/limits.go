@@ -57,8 +57,9 @@ func limitResetRequest(limit string, words []string) (api.LimitResetRequest, err
 	for _, word := range words {
 		name, value, isPair := strings.Cut(word, "=")
 		_, isRepeated := request.Subject[name]
+		isHashAmongOthers := !isPair && len(words) > 1
 		switch {
-		case word == "" || isRepeated || (!isPair && len(words) > 1):
+		case word == "" || isRepeated || isHashAmongOthers:
 			return request, cli.Usage(errors.New("name one client, by one NAME=VALUE for each part of the limit's key or by one hash"))
 		case isPair:
 			request.Subject[name] = value
@@ -141,7 +142,8 @@ func printLimits(w io.Writer, limits []api.LimitUse) error {
 		if i > 0 {
 			printf(t, "\n")
 		}
-		printf(t, "%s\t%s, scope %s, %s, %s allowed, %s\n", l.Name, limitText(l.Limit), l.Scope, count(l.Tracked, "active key"), count(int(l.Allowed), "request"), refusedText(l.Limit))
+		printf(t, "%s\t%s, scope %s, %s, %s allowed, %s\n", l.Name, limitText(l.Limit), l.Scope,
+			count(l.Tracked, "active key"), count(int(l.Allowed), "request"), refusedText(l.Limit))
 		for _, c := range l.Rejected {
 			printf(t, "  rejected\t%s: %s in the last minute, %.1f/s\n", c.Subject(), count(c.Requests, "request"), c.RPS)
 		}
@@ -199,7 +201,8 @@ func printLimitKeys(t io.Writer, keys []api.LimitKey) {
 		if k.Leased {
 			lease = strconv.FormatFloat(k.Lease, 'f', 1, 64)
 		}
-		printf(columns, "%s\t%s\t%s\t%s\t%s\t%.1f\t%d\t%d\t%.1f\n", orDash(k.Of), k.Kind, orDash(k.Home), k.Mode, lease, k.Demand, k.Admitted, k.Waiting, k.Rate)
+		printf(columns, "%s\t%s\t%s\t%s\t%s\t%.1f\t%d\t%d\t%.1f\n",
+			orDash(k.Of), k.Kind, orDash(k.Home), k.Mode, lease, k.Demand, k.Admitted, k.Waiting, k.Rate)
 	}
 	_ = columns.Flush() // a strings.Builder does not fail
 	printKeyRows(t, keys, aligned.String())

@@ -36,7 +36,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		printError(stderr, err)
 	}
 	refused, _ := errors.AsType[*api.Problem](err)
-	if errors.Is(err, errUsage) || errors.Is(err, config.ErrSettings) || errors.Is(err, api.ErrUnreachable) || refused.IsBadRequest() {
+	if errors.Is(err, errUsage) ||
+		errors.Is(err, config.ErrSettings) ||
+		errors.Is(err, api.ErrUnreachable) ||
+		refused.IsBadRequest() {
 		return exitUsage
 	}
 	return exitFailed
@@ -112,9 +115,13 @@ or the node could not be reached.`,
 	}
 	cli.Group(root)
 	addSection(root, "Run a gateway", agentCommand(), demoCommand())
-	addSection(root, "Configure routes and traffic", routesCommand(), tenantCommand(), endpointCommand(), endpointSetCommand(), banCommand(), logoutCommand(), maintenanceCommand(), cacheCommand(), importCommand())
+	addSection(root, "Configure routes and traffic",
+		routesCommand(), tenantCommand(), endpointCommand(), endpointSetCommand(), banCommand(),
+		logoutCommand(), maintenanceCommand(), cacheCommand(), importCommand())
 	addSection(root, "Monitor and troubleshoot", statusCommand(), readyCommand(), doctorCommand(), topCommand(), requestsCommand(), traceCommand(), limitsCommand())
-	addSection(root, "Manage nodes", initCommand(), inviteCommand(), joinCommand(), membersCommand(), drainCommand(), undrainCommand(), weightCommand(), reloadCommand(), removeCommand())
+	addSection(root, "Manage nodes",
+		initCommand(), inviteCommand(), joinCommand(), membersCommand(),
+		drainCommand(), undrainCommand(), weightCommand(), reloadCommand(), removeCommand())
 	addSection(root, "Manage keys, certificates and secrets", keygenCommand(), keysCommand(), certCommand(), secretCommand())
 	addNameCompletion(root)
 	if man := manCommand(); man != nil {

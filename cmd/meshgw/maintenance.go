@@ -129,7 +129,9 @@ func printMaintenance(w io.Writer, all []api.Maintenance) error {
 	t := newTable(w)
 	printf(t, "HOST\tSINCE\tBY\tALLOWED\tREASON\n")
 	for _, m := range all {
-		printf(t, "%s\t%s\t%s\t%s\t%s\n", m.Host, m.Since.Local().Format(time.DateTime), orDash(m.By), orDash(strings.Join(m.Allow, ", ")), orDash(m.Reason))
+		since := m.Since.Local().Format(time.DateTime)
+		printf(t, "%s\t%s\t%s\t%s\t%s\n",
+			m.Host, since, orDash(m.By), orDash(strings.Join(m.Allow, ", ")), orDash(m.Reason))
 	}
 	return t.Flush()
 }

@@ -30,7 +30,9 @@ node is serving. ROUTES and DIGEST identify the route table that the node serves
 			return err
 		}
 		members := slices.DeleteFunc(mesh.Members, func(m api.MeshNode) bool {
-			return (status.value != "" && m.Status != status.value) || (*region != "" && m.Node.Region != *region)
+			hasOtherStatus := status.value != "" && m.Status != status.value
+			isInOtherRegion := *region != "" && m.Node.Region != *region
+			return hasOtherStatus || isInOtherRegion
 		})
 		return show(cmd.OutOrStdout(), output.value, members, printMemberTable)
 	})

@@ -77,7 +77,8 @@ func adminURL(settings string) string {
 		scheme = "https://"
 	}
 	host, port, err := net.SplitHostPort(cfg.Listen.Admin)
-	if ip := net.ParseIP(host); err == nil && (host == "" || (ip != nil && ip.IsUnspecified())) {
+	isWildcard := host == "" || net.ParseIP(host).IsUnspecified()
+	if err == nil && isWildcard {
 		return scheme + net.JoinHostPort("127.0.0.1", port)
 	}
 	return scheme + cfg.Listen.Admin

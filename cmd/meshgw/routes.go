@@ -25,7 +25,11 @@ func routesCommand() *cobra.Command {
 		Example: `  meshgw routes validate routes.yaml
   meshgw routes diff routes.yaml
   meshgw routes apply routes.yaml --wait all -m "orders move to eu"`,
-	}, validateCommand(), applyCommand(), routesListCommand(), routesDeleteCommand(), getCommand(), showCommand(), diffCommand(), historyCommand(), undoCommand(), rollbackCommand(), retryCommand(), explainCommand(), schemaCommand(), trialCommand())
+	},
+		validateCommand(), applyCommand(), routesListCommand(), routesDeleteCommand(), getCommand(), showCommand(),
+		diffCommand(), historyCommand(), undoCommand(), rollbackCommand(), retryCommand(), explainCommand(),
+		schemaCommand(), trialCommand(),
+	)
 }
 
 func getCommand() *cobra.Command {
@@ -117,7 +121,8 @@ func printHistory(w io.Writer, all []api.Changeset, ended []api.Trial) error {
 		if c.Conflict {
 			conflict = "yes"
 		}
-		printf(t, "%s\t%s\t%s\t%d\t%s\t%s\n", c.ID, c.At.Local().Format(time.DateTime), orDash(c.By), len(c.Changes), conflict, c.Message)
+		at := c.At.Local().Format(time.DateTime)
+		printf(t, "%s\t%s\t%s\t%d\t%s\t%s\n", c.ID, at, orDash(c.By), len(c.Changes), conflict, c.Message)
 	}
 	for _, e := range ended {
 		printEndedTrial(t, e)

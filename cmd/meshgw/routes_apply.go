@@ -241,10 +241,11 @@ func diffCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return failIf(len(applied.Changes) > 0, show(cmd.OutOrStdout(), output.value, applied.Changes, func(w io.Writer, changes []api.Change) error {
+		err = show(cmd.OutOrStdout(), output.value, applied.Changes, func(w io.Writer, changes []api.Change) error {
 			printChanges(w, changes)
 			return nil
-		}))
+		})
+		return failIf(len(applied.Changes) > 0, err)
 	})
 }
 

@@ -239,7 +239,8 @@ func printTrialFigures(w io.Writer, t *api.Trial) {
 
 // printEndedTrial prints a trial as a line of the history.
 func printEndedTrial(w io.Writer, t api.Trial) {
-	printf(w, "trial %s\t%s\t%s\t%d\t-\t%s\n", t.ID, t.End.At.Local().Format(time.DateTime), orDash(t.By), len(t.Changes), endText(&t))
+	at := t.End.At.Local().Format(time.DateTime)
+	printf(w, "trial %s\t%s\t%s\t%d\t-\t%s\n", t.ID, at, orDash(t.By), len(t.Changes), endText(&t))
 }
 
 // explainedTrialText says by which table a request was explained.
@@ -275,7 +276,8 @@ func followTrial(cmd *cobra.Command, w io.Writer, client *api.Client, id string,
 		if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusNotFound {
 			return err
 		}
-		if err == nil && all.Running != nil && all.Running.ID == id && all.Running.Share != share {
+		isRunning := err == nil && all.Running != nil && all.Running.ID == id
+		if isRunning && all.Running.Share != share {
 			share = all.Running.Share
 			printf(w, "trial %s\n", trialText(all.Running))
 		}

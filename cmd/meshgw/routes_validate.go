@@ -63,7 +63,12 @@ func publicCookieDomains(spec *routetable.Spec) (problems routetable.Problems) {
 		for j, method := range route.Auth {
 			if err := login.CheckCookieDomain(method.Login); err != nil {
 				path := fmt.Sprintf("routes[%d].auth[%d].login.cookie_domain", i, j)
-				problems = append(problems, routetable.Problem{Severity: routetable.Error, Path: path, Object: route.ID().String(), Message: err.Error()})
+				problems = append(problems, routetable.Problem{
+					Severity: routetable.Error,
+					Path:     path,
+					Object:   route.ID().String(),
+					Message:  err.Error(),
+				})
 			}
 		}
 	}

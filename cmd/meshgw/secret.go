@@ -99,7 +99,9 @@ Repeat the flag whenever you replace the secret.`,
 
 // bindToIssuer returns the content of a secret that has a client secret for one provider.
 func bindToIssuer(content []byte, issuer string) ([]byte, error) {
-	if u, err := url.Parse(issuer); err != nil || u.Host == "" || (u.Scheme != "https" && u.Scheme != "http") {
+	u, err := url.Parse(issuer)
+	isHTTP := err == nil && (u.Scheme == "https" || u.Scheme == "http")
+	if !isHTTP || u.Host == "" {
 		return nil, fmt.Errorf("--issuer: expected a URL such as https://id.example.com, got %q", issuer)
 	}
 	secret, err := auth.ParseClientSecret(content)

@@ -117,9 +117,12 @@ func printStatus(w io.Writer, s api.Status, m api.Mesh) error {
 	if s.Commit != "" {
 		build += " (commit " + s.Commit + ")"
 	}
-	printf(t, "%s\t%s, region %s, weight %d, meshgw %s, up since %s\n", s.Node.Name, stateText(s.Node.State), s.Node.Region, s.Node.Weight, build, s.Node.StartedAt.Local().Format(time.DateTime))
+	started := s.Node.StartedAt.Local().Format(time.DateTime)
+	printf(t, "%s\t%s, region %s, weight %d, meshgw %s, up since %s\n",
+		s.Node.Name, stateText(s.Node.State), s.Node.Region, s.Node.Weight, build, started)
 	printf(t, "listen\t%s\n", listenersText(s.Listen))
-	printf(t, "routes\tversion %d %s, %s overwritten, %s not served\n", s.Routes.Version, short(s.Routes.Digest), count(s.Routes.Conflicts, "edit"), count(len(s.Routes.Pending), "object"))
+	printf(t, "routes\tversion %d %s, %s overwritten, %s not served\n", s.Routes.Version, short(s.Routes.Digest),
+		count(s.Routes.Conflicts, "edit"), count(len(s.Routes.Pending), "object"))
 	printf(t, "load\tCPU %.0f %%, %d requests in flight, %.0f requests/s\n", 100*s.Load.CPU, s.Load.Inflight, s.Load.RPS)
 	if s.Routes.Trial != nil {
 		printf(t, "trial\t%s\n", trialText(s.Routes.Trial))
@@ -192,7 +195,9 @@ func showDrift(ctx context.Context, w io.Writer, client *api.Client, format stri
 func printDrift(w io.Writer, d api.Drift) {
 	printf(w, "DRIFT\tVERSION\tDIGEST\tBEHIND\tSINCE\tWHY\n")
 	for _, n := range d.Nodes {
-		printf(w, "%s\t%d\t%s\t%d\t%s\t%s\n", n.Name, n.RoutesVersion, short(n.RoutesDigest), n.VersionsBehind, n.Since.Local().Format(time.DateTime), localTimes(n.Reason))
+		since := n.Since.Local().Format(time.DateTime)
+		printf(w, "%s\t%d\t%s\t%d\t%s\t%s\n",
+			n.Name, n.RoutesVersion, short(n.RoutesDigest), n.VersionsBehind, since, localTimes(n.Reason))
 	}
 }
 
@@ -215,7 +220,16 @@ func localTimes(reason string) string {
 
 func listenersText(l api.Listen) string {
 	var all []string
-	for _, one := range []struct{ name, addr string }{{"http", l.HTTP}, {"https", l.HTTPS}, {"dns", l.DNS}, {"mesh", l.Mesh}, {"admin", l.Admin}, {"gossip", l.Gossip}, {"rpc", l.RPC}} {
+	listeners := []struct{ name, addr string }{
+		{"http", l.HTTP},
+		{"https", l.HTTPS},
+		{"dns", l.DNS},
+		{"mesh", l.Mesh},
+		{"admin", l.Admin},
+		{"gossip", l.Gossip},
+		{"rpc", l.RPC},
+	}
+	for _, one := range listeners {
 		if one.addr != "" {
 			all = append(all, one.name+" "+one.addr)
 		}

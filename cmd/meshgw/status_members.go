@@ -27,7 +27,8 @@ func showMembers(ctx context.Context, w io.Writer, client *api.Client, text, for
 		return err
 	}
 	found := slices.DeleteFunc(mesh.Members, func(m api.MeshNode) bool {
-		return !slices.ContainsFunc([]string{m.Node.Name, m.Node.Region, m.Node.Zone, m.Address}, func(s string) bool { return strings.Contains(s, text) })
+		searched := []string{m.Node.Name, m.Node.Region, m.Node.Zone, m.Address}
+		return !slices.ContainsFunc(searched, func(s string) bool { return strings.Contains(s, text) })
 	})
 	if len(found) == 0 {
 		return fmt.Errorf("no member of %d has %q in its name, region, zone or address", len(mesh.Members), text)

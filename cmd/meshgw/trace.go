@@ -89,7 +89,14 @@ func decisionText(s api.RequestRecord) string {
 	} else {
 		said[0] += fmt.Sprintf(" (version %d)", s.RoutesVersion)
 	}
-	for _, part := range []struct{ name, value string }{{"cache", s.Cache}, {"upstream", s.Upstream}, {"tenant", s.Tenant}, {"priority", s.Priority}, {"rejected by limit", s.Limit}} {
+	parts := []struct{ name, value string }{
+		{"cache", s.Cache},
+		{"upstream", s.Upstream},
+		{"tenant", s.Tenant},
+		{"priority", s.Priority},
+		{"rejected by limit", s.Limit},
+	}
+	for _, part := range parts {
 		if part.value != "" {
 			said = append(said, part.name+" "+part.value)
 		}

@@ -43,7 +43,8 @@ func Choose(nics []Interface, hints Hints, only4 bool) netip.Addr {
 	}
 	for _, ip := range hints.SeedAddrs {
 		if n := holder(ip); n != nil { // the first address of that interface: a later one may be shared, as between two load balancers
-			return n.Addrs[slices.IndexFunc(n.Addrs, func(first netip.Addr) bool { return usable(first) && first.Is4() == ip.Is4() })]
+			isCandidate := func(first netip.Addr) bool { return usable(first) && first.Is4() == ip.Is4() }
+			return n.Addrs[slices.IndexFunc(n.Addrs, isCandidate)]
 		}
 	}
 	for _, four := range []bool{true, false} {

@@ -63,7 +63,8 @@ func defaultRoutes(system fs.FS) (four, six string) {
 	})
 	eachLine(system, "proc/net/ipv6_route", func(f []string) {
 		// destination, length, source, length, next hop, metric, references, use, flags, interface
-		if len(f) < 10 || f[0] != strings.Repeat("0", 32) || f[1] != "00" || f[9] == "lo" { // a default route on lo means that there is none
+		isDefault := len(f) >= 10 && f[0] == strings.Repeat("0", 32) && f[1] == "00"
+		if !isDefault || f[9] == "lo" { // a default route on lo means that there is none
 			return
 		}
 		if metric, err := strconv.ParseUint(f[5], 16, 32); err == nil && metric < best6 {

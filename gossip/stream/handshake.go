@@ -143,7 +143,9 @@ func (srv *Server) accept(c net.Conn) (*Stream, error) {
 		return nil, ErrKey
 	}
 	secure := head[1]&modeTLS != 0
-	if (secure && srv.TLS == nil) || (!secure && srv.TLSRequired) {
+	cannotOfferTLS := secure && srv.TLS == nil
+	lacksRequiredTLS := !secure && srv.TLSRequired
+	if cannotOfferTLS || lacksRequiredTLS {
 		_, _ = c.Write([]byte{certificateMismatch})
 		return nil, ErrCertificate
 	}

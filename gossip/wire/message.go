@@ -52,7 +52,8 @@ type StateHash struct {
 
 // Matches reports whether two replicas are equal in everything that both nodes know.
 func (h StateHash) Matches(other StateHash) bool {
-	return h.Sum == other.Sum && (h.Extended == other.Extended || h.Extended == 0 || other.Extended == 0)
+	isExtendedUnknown := h.Extended == 0 || other.Extended == 0
+	return h.Sum == other.Sum && (isExtendedUnknown || h.Extended == other.Extended)
 }
 
 const (

@@ -117,7 +117,8 @@ func parseOrigin(text string) (origin string, ok bool) {
 	}
 	defaultPort, isHTTP := map[string]string{"http": "80", "https": "443"}[u.Scheme]
 	port, err := strconv.ParseUint(cmp.Or(u.Port(), defaultPort), 10, 16)
-	return originOf(routetable.Address{TLS: u.Scheme == "https", Host: u.Hostname(), Port: int(port)}), isHTTP && err == nil && port > 0
+	address := routetable.Address{TLS: u.Scheme == "https", Host: u.Hostname(), Port: int(port)}
+	return originOf(address), isHTTP && err == nil && port > 0
 }
 
 // originOf returns the normalized origin of an endpoint. A unix socket has no host, so it matches no origin.

@@ -73,13 +73,17 @@ func parse(message []byte) (query *dns.Msg, rcode int) {
 	_ = header.Unpack(message[:headerSize]) // a header without records is always accepted
 	count := func(section int) uint16 { return binary.BigEndian.Uint16(message[4+2*section:]) }
 	// An IXFR query has an SOA record, and any query may have OPT and TSIG records. More records are not decoded.
-	if count(0) != 1 || count(1) != 0 || count(2) > 1 || count(3) > 2 || !startsWithPlainName(message[headerSize:]) {
+	isOneQuestion := count(0) == 1 && count(1) == 0
+	hasFewRecords := count(2) <= 1 && count(3) <= 2
+	if !isOneQuestion || !hasFewRecords || !startsWithPlainName(message[headerSize:]) {
 		return header, dns.RcodeFormatError
 	}
 	// Unpack tolerates a message that ends early, so the sections are compared with their counts.
 	query = new(dns.Msg)
-	if query.Unpack(message) != nil || len(query.Question) != 1 || query.Question[0].Qclass == 0 ||
-		len(query.Ns) != int(count(2)) || len(query.Extra) != int(count(3)) {
+	if query.Unpack(message) != nil || len(query.Question) != 1 || query.Question[0].Qclass == 0 {
+		return header, dns.RcodeFormatError
+	}
+	if len(query.Ns) != int(count(2)) || len(query.Extra) != int(count(3)) {
 		return header, dns.RcodeFormatError
 	}
 	opt := query.IsEdns0()
@@ -112,7 +116,9 @@ func (z *Zone) answer(reply *dns.Msg, q Query) {
 	name := strings.ToLower(question.Name)
 	h := z.hosts[name]
 	isTransfer := question.Qtype == dns.TypeAXFR || question.Qtype == dns.TypeIXFR
-	if isTransfer || question.Qclass != dns.ClassINET || (h == nil && !dns.IsSubDomain(z.apex, name)) {
+	if isTransfer ||
+		question.Qclass != dns.ClassINET ||
+		(h == nil && !dns.IsSubDomain(z.apex, name)) {
 		reply.Rcode = dns.RcodeRefused
 		return
 	}
@@ -145,7 +151,9 @@ func (z *Zone) mayLackRecords(h *host, qtype uint16, challenges []string) bool {
 	case qtype == dns.TypeTXT:
 		return z.mayMissChallenges && len(challenges) == 0
 	}
-	return z.incomplete && !h.isChallenge && (qtype == dns.TypeA || qtype == dns.TypeAAAA) && h.v4 == nil && h.v6 == nil
+	isAddressQuery := qtype == dns.TypeA || qtype == dns.TypeAAAA
+	hasNoAddresses := h.v4 == nil && h.v6 == nil
+	return z.incomplete && !h.isChallenge && isAddressQuery && hasNoAddresses
 }
 
 // records returns the records that answer a question. They repeat the spelling of its name.

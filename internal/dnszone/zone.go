@@ -33,8 +33,8 @@ type State int
 
 // The states of a node.
 const (
-	Serving    State = iota // it is alive and ready, although it may be overloaded
-	NotServing              // it is alive, but starting or draining
+	Serving    State = iota // the node is alive and ready, although it may be overloaded
+	NotServing              // the node is alive, but starting or draining
 	Failed
 	Left
 )
@@ -186,7 +186,13 @@ func (z *Zone) Answers() []Answer {
 	var all []Answer
 	add := func(name, kind string, p *pool) {
 		if p != nil {
-			all = append(all, Answer{Name: strings.TrimSuffix(name, "."), Type: kind, Region: p.region, Nodes: p.nodes, Fallback: p.isFallback})
+			all = append(all, Answer{
+				Name:     strings.TrimSuffix(name, "."),
+				Type:     kind,
+				Region:   p.region,
+				Nodes:    p.nodes,
+				Fallback: p.isFallback,
+			})
 		}
 	}
 	for _, name := range slices.Insert(names, 0, z.apex) {

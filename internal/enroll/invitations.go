@@ -71,7 +71,13 @@ func (all invitations) open(now time.Time) []api.OpenInvitation {
 	list := []api.OpenInvitation{}
 	for id, i := range all {
 		if now.Before(i.Expires) && len(i.Uses) < i.Count {
-			list = append(list, api.OpenInvitation{ID: id[:8], Expires: i.Expires, Count: i.Count, Used: len(i.Uses), Region: i.Region})
+			list = append(list, api.OpenInvitation{
+				ID:      id[:8],
+				Expires: i.Expires,
+				Count:   i.Count,
+				Used:    len(i.Uses),
+				Region:  i.Region,
+			})
 		}
 	}
 	slices.SortFunc(list, func(a, b api.OpenInvitation) int {

@@ -50,7 +50,10 @@ const (
 // tlsConfig returns the settings for both ends of a join. The certificate only carries the node's key, so the
 // exchange does not depend on the clocks.
 func (id *Identity) tlsConfig() (*tls.Config, error) {
-	template := &x509.Certificate{NotAfter: time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC), NotBefore: time.Unix(0, 0)}
+	template := &x509.Certificate{
+		NotAfter:  time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC),
+		NotBefore: time.Unix(0, 0),
+	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, id.signing.Public(), id.signing)
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
@@ -89,7 +92,8 @@ func DialTCP(ctx context.Context, address string) (net.Conn, error) {
 // Redeem asks the node that issued a token to admit this machine under the given name. It can be repeated with
 // the same identity until the token expires.
 func Redeem(ctx context.Context, dial Dial, token Token, name string, id *Identity) (*Grant, error) {
-	response, address, err := askIssuer(ctx, dial, token, id, applicant{Token: token.text, Name: name, EncryptionKey: id.decryption.PublicKey().Bytes()})
+	request := applicant{Token: token.text, Name: name, EncryptionKey: id.decryption.PublicKey().Bytes()}
+	response, address, err := askIssuer(ctx, dial, token, id, request)
 	if err != nil {
 		return nil, err
 	}
@@ -275,7 +279,10 @@ func (n *Node) admit(a applicant) (*Grant, error) {
 // addSettings adds what a new node takes over from this node.
 func (n *Node) addSettings(g *Grant) (err error) {
 	g.Defaults = map[string]string{
-		"region": n.cfg.Node.Region, "profile": n.cfg.Gossip.Profile, "mesh-streams": n.cfg.Gossip.Streams, "mesh-cert-lifetime": n.cfg.MeshTLS.Lifetime.String(),
+		"region":             n.cfg.Node.Region,
+		"profile":            n.cfg.Gossip.Profile,
+		"mesh-streams":       n.cfg.Gossip.Streams,
+		"mesh-cert-lifetime": n.cfg.MeshTLS.Lifetime.String(),
 	}
 	if g.ExternalCA, _, err = n.externalCAs(); err != nil {
 		return err

@@ -228,7 +228,8 @@ func (n *Node) renewIfDue() error {
 
 // renew issues a certificate and puts it into use. The caller holds n.mu.
 func (n *Node) renew() error {
-	certificate, err := n.state.Load().Authority.issue(n.cfg.Node.Name, n.identity, n.now(), n.cfg.MeshTLS.Lifetime)
+	ca := n.state.Load().Authority
+	certificate, err := ca.issue(n.cfg.Node.Name, n.identity, n.now(), n.cfg.MeshTLS.Lifetime)
 	if err == nil {
 		_, roots := n.parts.TLS.Certificates()
 		err = verify(certificate, roots, n.cfg.Node.Name, n.now())

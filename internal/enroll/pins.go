@@ -65,7 +65,9 @@ func (all *pins) UnmarshalJSON(data []byte) error {
 func (all pins) current() map[string]string {
 	newest := map[string]string{}
 	for key, p := range all {
-		if other, ok := newest[p.Name]; !ok || cmp.Or(cmp.Compare(p.Serial, all[other].Serial), cmp.Compare(key, other)) > 0 {
+		other, ok := newest[p.Name]
+		isNewer := cmp.Or(cmp.Compare(p.Serial, all[other].Serial), cmp.Compare(key, other)) > 0
+		if !ok || isNewer {
 			newest[p.Name] = key
 		}
 	}

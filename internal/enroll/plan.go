@@ -20,9 +20,9 @@ type step int
 const (
 	stepCheck   step = iota // the node confirms that it can take part, and changes nothing
 	stepPrepare             // it decrypts the new keys, unpins the other nodes, and stops answering Serf's key queries
-	stepAccept              // it accepts the new gossip key and the new CA besides the old key and CA
-	stepUse                 // it uses the new gossip key and a certificate from the new CA
-	stepFinish              // it drops all older gossip keys and CAs
+	stepAccept              // the node accepts the new gossip key and the new CA besides the old key and CA
+	stepUse                 // the node uses the new gossip key and a certificate from the new CA
+	stepFinish              // the node drops all older gossip keys and CAs
 )
 
 // An order asks one node to take a step. The coordinating node signs it. The revoked node can read and forge
@@ -164,7 +164,8 @@ func (s *state) prepare(o order) (err error) {
 // report lists the nodes of a plan for the operator.
 func (p plan) report(revoked string) api.Revocation {
 	r := api.Revocation{Node: revoked, LeftOut: append([]string{}, p.leftOut...)}
-	for _, kept := range slices.SortedFunc(maps.Values(p.remaining), func(a, b pin) int { return strings.Compare(a.Name, b.Name) }) {
+	byName := func(a, b pin) int { return strings.Compare(a.Name, b.Name) }
+	for _, kept := range slices.SortedFunc(maps.Values(p.remaining), byName) {
 		r.Remaining = append(r.Remaining, api.EnrolledNode{Name: kept.Name, InvitedBy: kept.InvitedBy})
 	}
 	return r

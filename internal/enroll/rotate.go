@@ -124,7 +124,8 @@ func (n *Node) acceptKeys(k newKeys) error {
 
 func (n *Node) useKeys(k newKeys) error {
 	// The gossip key comes first, so that the new CA key is never encrypted with the old gossip key.
-	if err := n.changeKeyring(func(keys [][]byte) [][]byte { return slices.Insert(without(keys, k.Gossip), 0, k.Gossip) }); err != nil {
+	putFirst := func(keys [][]byte) [][]byte { return slices.Insert(without(keys, k.Gossip), 0, k.Gossip) }
+	if err := n.changeKeyring(putFirst); err != nil {
 		return err
 	}
 	if err := n.update(func(s *state) error { s.Authority = k.Authority; return nil }); err != nil {

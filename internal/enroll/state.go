@@ -46,7 +46,11 @@ func Found(name string, id *Identity, gossipKeys [][]byte, now time.Time) (*Gran
 	if len(gossipKeys) == 0 {
 		gossipKeys = [][]byte{newGossipKey()}
 	}
-	own, err := pins{}.add(id, pin{Name: name, SigningKey: id.publicKey(), EncryptionKey: id.decryption.PublicKey().Bytes()})
+	own, err := pins{}.add(id, pin{
+		Name:          name,
+		SigningKey:    id.publicKey(),
+		EncryptionKey: id.decryption.PublicKey().Bytes(),
+	})
 	return &Grant{State: state{Authority: ca, Pins: own}, GossipKeys: gossipKeys}, err
 }
 

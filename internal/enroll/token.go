@@ -60,7 +60,11 @@ func ParseToken(text string) (Token, error) {
 	if len(data) != end+sha256.Size+secretSize {
 		return Token{}, damaged
 	}
-	t := Token{text: text, addresses: strings.Split(string(data[2:end]), ","), issuer: hex.EncodeToString(data[end : end+sha256.Size])}
+	t := Token{
+		text:      text,
+		addresses: strings.Split(string(data[2:end]), ","),
+		issuer:    hex.EncodeToString(data[end : end+sha256.Size]),
+	}
 	if checkAddresses(t.addresses) != nil {
 		return Token{}, damaged
 	}
@@ -78,7 +82,9 @@ func checkAddresses(addresses []string) error {
 		host, port, err := net.SplitHostPort(address)
 		number, _ := strconv.ParseUint(port, 10, 64)
 		unusable := strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(",/@", r) })
-		if err != nil || host == "" || len(host) > 253 || unusable || number == 0 || number > 65535 {
+		isHost := host != "" && len(host) <= 253 && !unusable
+		isPort := number > 0 && number <= 65535
+		if err != nil || !isHost || !isPort {
 			return fmt.Errorf("%q: want HOST or HOST:PORT", address)
 		}
 	}

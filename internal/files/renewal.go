@@ -26,7 +26,8 @@ func LastValidPair(certPath, keyPath string, read pemfile.Reader) (ValidPair, er
 			if cert == certPath && key == keyPath {
 				continue
 			}
-			if pair, err := pemfile.Pair(cert, key, read); err == nil && (best.Leaf == nil || pair.Leaf.NotAfter.After(best.Leaf.NotAfter)) {
+			pair, err := pemfile.Pair(cert, key, read)
+			if err == nil && (best.Leaf == nil || pair.Leaf.NotAfter.After(best.Leaf.NotAfter)) {
 				best = ValidPair{pair, cert, key}
 			}
 		}

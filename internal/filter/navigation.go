@@ -8,7 +8,9 @@ import (
 
 // IsNavigation reports whether a browser is loading a page, so that it can come back to the page after a login.
 func IsNavigation(x *exchange.Exchange) bool {
-	return (string(x.Method) == "GET" || x.IsHead()) && x.Upgrade == nil && WantsPage(x)
+	return (string(x.Method) == "GET" || x.IsHead()) &&
+		x.Upgrade == nil &&
+		WantsPage(x)
 }
 
 // WantsPage reports whether a browser will show the response as a page. Sec-Fetch-Mode alone cannot decide this,

@@ -190,7 +190,9 @@ func (t *Table) leaveOut(spec *routetable.Spec, bad map[string]bool) (found bool
 	}
 	spec.Listeners = slices.DeleteFunc(slices.Clone(spec.Listeners), func(l routetable.Listener) bool { return isBad(&l) })
 	spec.Limits = slices.DeleteFunc(slices.Clone(spec.Limits), func(l routetable.Limit) bool { return isBad(&l) })
-	spec.Routes = slices.DeleteFunc(slices.Clone(spec.Routes), func(r routetable.Route) bool { return isBad(&r) && reflect.DeepEqual(r, t.StandIn(&r)) })
+	spec.Routes = slices.DeleteFunc(slices.Clone(spec.Routes), func(r routetable.Route) bool {
+		return isBad(&r) && reflect.DeepEqual(r, t.StandIn(&r))
+	})
 	spec.Upstreams = slices.Clone(spec.Upstreams)
 	for i := range spec.Upstreams {
 		u := &spec.Upstreams[i]

@@ -238,7 +238,8 @@ func (e *Effect) moved() float64 {
 	leftAtOnce := e.Routed.Expected-e.EarlyRouted >= lost/2
 	arrivedAtOnce := e.EarlyUnrouted-e.Unrouted.Expected >= gained/3
 	isPrompt := leftAtOnce && (arrivedAtOnce || e.EarlyRouted == 0) // the clients may have paused
-	if e.OnlyTenants || e.KeepsMatch || !hasLost || !hasGained || !isPrompt {
+	hasMoved := hasLost && hasGained && isPrompt
+	if e.OnlyTenants || e.KeepsMatch || !hasMoved {
 		return 0
 	}
 	return min(gained, lost)

@@ -87,7 +87,8 @@ func (t *Tracker) Advance(now time.Time) {
 
 // slotAt returns the slot during which a time has passed.
 func (t *Tracker) slotAt(at time.Time) int {
-	endedLater := len(t.ends) - sort.Search(len(t.ends), func(i int) bool { return t.ends[i].After(at) })
+	first := sort.Search(len(t.ends), func(i int) bool { return t.ends[i].After(at) })
+	endedLater := len(t.ends) - first
 	return t.slot - endedLater
 }
 

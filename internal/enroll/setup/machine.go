@@ -58,7 +58,8 @@ func inspect(ctx context.Context, o Options) (*machine, error) {
 		return nil, withSudoHint(err)
 	}
 	m.isMember = membership.Exists(m.dataDir) && m.settings.get("mesh-cert") == ""
-	if !m.isMember && !o.Force && m.dataDir != dirSoFar && m.existingConfig() != "" && membership.Exists(dirSoFar) {
+	changesDataDir := !m.isMember && !o.Force && m.dataDir != dirSoFar
+	if changesDataDir && m.existingConfig() != "" && membership.Exists(dirSoFar) {
 		return nil, fmt.Errorf("this machine is already a node of a mesh, with its data in %s. To use %s, stop the node and move the data there first", dirSoFar, m.dataDir)
 	}
 	if m.record, err = membership.Read(m.dataDir); err != nil && !o.Force {
@@ -112,7 +113,10 @@ func (m *machine) settingsDir() string {
 func (m *machine) leavesDataDirToEnvironment() bool {
 	named := os.Getenv("MESHGW_DATA_DIR")
 	isNamed := named != "" && absolute(named) == m.dataDir && !m.HasService
-	return isNamed && m.existingConfig() != "" && m.settings.get("data-dir") == "" && syscall.Access(m.settingsDir(), mayWrite) != nil
+	return isNamed &&
+		m.existingConfig() != "" &&
+		m.settings.get("data-dir") == "" &&
+		syscall.Access(m.settingsDir(), mayWrite) != nil
 }
 
 // prepareDir creates a directory if it is missing, and returns an error unless this process may write to it.
@@ -169,7 +173,9 @@ func (m *machine) setDataAside() error {
 		if !ofNode.MatchString(e.Name()) {
 			continue
 		}
-		if err := errors.Join(root.MkdirAll(aside, 0o700), root.Rename(e.Name(), filepath.Join(aside, e.Name()))); err != nil {
+		mkdirErr := root.MkdirAll(aside, 0o700)
+		renameErr := root.Rename(e.Name(), filepath.Join(aside, e.Name()))
+		if err := errors.Join(mkdirErr, renameErr); err != nil {
 			return err
 		}
 		moved = true

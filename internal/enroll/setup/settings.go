@@ -40,7 +40,11 @@ func readSettings(path string, flags map[string][]string) (*settings, error) {
 	}
 	if len(document.Content) == 0 || document.Content[0].Kind != yaml.MappingNode {
 		comments := regexp.MustCompile(`#[^\r\n]*`).FindAllString(string(data), -1) // the parser drops the comments of an empty file
-		document = yaml.Node{Kind: yaml.DocumentNode, HeadComment: strings.Join(comments, "\n"), Content: []*yaml.Node{{Kind: yaml.MappingNode}}}
+		document = yaml.Node{
+			Kind:        yaml.DocumentNode,
+			HeadComment: strings.Join(comments, "\n"),
+			Content:     []*yaml.Node{{Kind: yaml.MappingNode}},
+		}
 	}
 	return &settings{document: &document}, err
 }
@@ -149,7 +153,10 @@ func (s *settings) load(flags map[string][]string, dataDir string) (config.Confi
 	data, err := s.encode()
 	file := filepath.Join(dir, "meshgw.yaml")
 	keyring := filepath.Join(dir, keyringFile)
-	if err := errors.Join(err, os.WriteFile(file, data, 0o600), os.WriteFile(keyring, enroll.EncodeKeyring([][]byte{make([]byte, 32)}), 0o600)); err != nil {
+	fileErr := os.WriteFile(file, data, 0o600)
+	placeholder := enroll.EncodeKeyring([][]byte{make([]byte, 32)})
+	keyringErr := os.WriteFile(keyring, placeholder, 0o600)
+	if err := errors.Join(err, fileErr, keyringErr); err != nil {
 		return config.Config{}, fmt.Errorf("check the new settings: %w", err)
 	}
 	flags["keyring"] = []string{keyring}

@@ -112,8 +112,10 @@ func (m *machine) found(ctx context.Context) (_ Result, err error) {
 // checkNoSplit refuses to give a certificate to a member of a mesh whose other nodes could then no longer reach it.
 func (m *machine) checkNoSplit(cfg *config.Config, keepsKey bool) error {
 	wasInterrupted := exists(cfg.MeshTLS.Key) // the keyring is then from an earlier init
-	hasMesh := membership.KnowsPeers(m.dataDir, cfg.Node.Name) || (keepsKey && !wasInterrupted && len(cfg.Gossip.Join) > 0)
-	if !hasMesh || (keepsKey && (cfg.MeshTLS.ExternalCA != "" || cfg.Gossip.Streams == "prefer")) {
+	joinsPeers := keepsKey && !wasInterrupted && len(cfg.Gossip.Join) > 0
+	hasMesh := membership.KnowsPeers(m.dataDir, cfg.Node.Name) || joinsPeers
+	staysReachable := keepsKey && (cfg.MeshTLS.ExternalCA != "" || cfg.Gossip.Streams == "prefer")
+	if !hasMesh || staysReachable {
 		return nil
 	}
 	return fmt.Errorf("this node belongs to a mesh without mesh certificates, and init would cut it off from the other nodes, so nothing was changed. "+
@@ -130,9 +132,10 @@ func Join(ctx context.Context, token enroll.Token, o Options) (Result, error) {
 	defer release()
 	p := m.readProgress()
 	repeated := p.Token == token.ID()
+	hasJoined := repeated && p.Done
 	switch {
 	case repeated && p.Installing: // an interrupted join continues
-	case m.isMember && ((repeated && p.Done) || !o.Force):
+	case m.isMember && (hasJoined || !o.Force):
 		cfg, err := m.checkMember(ctx, token)
 		if err == nil {
 			return m.converge(ctx, cfg, "This machine has already joined the mesh, so nothing was changed.")
@@ -140,7 +143,7 @@ func Join(ctx context.Context, token enroll.Token, o Options) (Result, error) {
 		if !o.Force && !m.hasExpired() {
 			return Result{}, err
 		}
-	case !p.Installing && (!repeated || !p.Done) && !o.Force && m.oldKeyring() != "":
+	case !p.Installing && !hasJoined && !o.Force && m.oldKeyring() != "":
 		return Result{}, fmt.Errorf("this machine already belongs to a mesh, because it has the keyring %s. To replace its credentials and its data, add --force", m.oldKeyring())
 	}
 	return m.join(ctx, token, p)

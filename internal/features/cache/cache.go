@@ -32,7 +32,9 @@ const budgetShare = 4
 // New returns the feature. size is the largest amount of memory for responses, in bytes.
 func New(host *filter.Host, size int64) filter.Feature {
 	c := &cache{host: host, size: size, store: newStore(func(n int64) { host.Proxy.CountMemory(n) })}
-	c.purges = newPurges(host.Now, func(all []*purge) { c.store.purge(newSelection(all, c.routes.Load().rules)) })
+	c.purges = newPurges(host.Now, func(all []*purge) {
+		c.store.purge(newSelection(all, c.routes.Load().rules))
+	})
 	c.invalidations = newInvalidations(host, c.store)
 	c.metrics = newMetrics(c.store)
 	c.routes.Store(&routeSet{})

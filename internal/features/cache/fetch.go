@@ -159,7 +159,10 @@ func (t *fetch) receive(x *exchange.Exchange) (*filter.Response, result) {
 	t.now = t.route.cache.host.Now()
 	hasFailed := x.Result.Problem != nil || x.IsErrorOfGateway() || httpcache.IsError(r.Status)
 	if hasFailed || httpcache.IsTemporary(r.Status) {
-		if hasFailed && t.entry != nil && t.entry.policy.ReplacesError(t.now) && !store.wasRemoved(t.since, &t.place, t.entry) {
+		if hasFailed &&
+			t.entry != nil &&
+			t.entry.policy.ReplacesError(t.now) &&
+			!store.wasRemoved(t.since, &t.place, t.entry) {
 			store.land(t.flight, true)
 			return t.entry.response(t.now, "fwd=stale; detail=upstream-error"), stale
 		}
@@ -172,7 +175,8 @@ func (t *fetch) receive(x *exchange.Exchange) (*filter.Response, result) {
 	switch {
 	case r.Status == 304 && t.validates:
 		return t.freshen(x, requested), revalidated
-	case x.IsHead(), r.Status == 206, r.Status == 304, r.Status == 416: // these say nothing about storing the whole response
+	case x.IsHead(), r.Status == 206, r.Status == 304, r.Status == 416:
+		// These responses do not show whether the whole response may be stored.
 		if t.validates {
 			store.put(change{place: t.place, outdated: t.entry})
 		}
@@ -204,7 +208,10 @@ func (t *fetch) begin(x *exchange.Exchange, requested time.Time) bool {
 // newEntry returns an entry without a body, or nil if the response must not be stored.
 func (t *fetch) newEntry(x *exchange.Exchange, status int, fields []message.Field, requested time.Time) *entry {
 	policy, storable := httpcache.Evaluate(status, fields, t.route.settings, requested, t.now)
-	if !storable || !policy.Admits(t.privacy) || x.Attempt.Private || hasSessionID(x, fields) {
+	if !storable || !policy.Admits(t.privacy) {
+		return nil
+	}
+	if x.Attempt.Private || hasSessionID(x, fields) {
 		return nil
 	}
 	if x.Rule.UpstreamErrorPage(status) != nil { // a hit would not get the route's error page
@@ -247,6 +254,11 @@ func (t *fetch) commit(e *entry) {
 
 // pass notes that the response cannot be stored, so that later requests do not queue, and wakes the waiting requests.
 func (t *fetch) pass() {
-	t.route.cache.store.put(change{place: t.place, outdated: t.entry, privacy: t.privacy, passUntil: t.now.Add(passFor)})
+	t.route.cache.store.put(change{
+		place:     t.place,
+		outdated:  t.entry,
+		privacy:   t.privacy,
+		passUntil: t.now.Add(passFor),
+	})
 	t.route.cache.store.land(t.flight, false)
 }

@@ -96,7 +96,8 @@ func (f *fill) add(piece []byte, isEnd bool) {
 	if e == nil {
 		return
 	}
-	if size := int64(len(e.body) + len(piece)); size > f.reserved && (size > maxBody || !f.grow(min(2*size, maxBody))) {
+	size := int64(len(e.body) + len(piece))
+	if size > f.reserved && (size > maxBody || !f.grow(min(2*size, maxBody))) {
 		f.stop()
 		f.fetch.pass()
 		return

@@ -93,7 +93,8 @@ func (l lookup) resolve(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 			return nil, l.forward(x, nil)
 		}
 		// The response to a HEAD or range request is not stored, so other requests do not wait for it.
-		f, role := l.route.cache.store.join(l.flightKey(x), l.resource, !x.IsHead() && !l.asked.Range, false)
+		mayLead := !x.IsHead() && !l.asked.Range
+		f, role := l.route.cache.store.join(l.flightKey(x), l.resource, mayLead, false)
 		switch role {
 		case lookAgain:
 			continue

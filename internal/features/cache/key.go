@@ -21,10 +21,25 @@ type key [sha256.Size]byte
 // keyOf returns the key of a request, and how private the request is among the requests with that key.
 func (r *route) keyOf(x *exchange.Exchange, asked *httpcache.Request) (key, httpcache.Privacy) {
 	b := append(x.Scratch.Small[:0], r.revision[:]...)
-	for _, n := range [...]int{slices.Index(x.Rule.Targets, x.Target), x.MatchedPrefix, x.Proxied.Port, flag(x.HTTPS), flag(x.HasQuery)} {
+	numbers := [...]int{
+		slices.Index(x.Rule.Targets, x.Target),
+		x.MatchedPrefix,
+		x.Proxied.Port,
+		flag(x.HTTPS),
+		flag(x.HasQuery),
+	}
+	for _, n := range numbers {
 		b = binary.AppendVarint(b, int64(n))
 	}
-	for _, part := range [...][]byte{message.UnsafeBytes(x.Listener), x.Authority, x.Proxied.Host, x.Proxied.Prefix, x.UpstreamPath, x.Query} {
+	parts := [...][]byte{
+		message.UnsafeBytes(x.Listener),
+		x.Authority,
+		x.Proxied.Host,
+		x.Proxied.Prefix,
+		x.UpstreamPath,
+		x.Query,
+	}
+	for _, part := range parts {
 		b = append(append(b, part...), '\n') // no part of a request's head has this byte
 	}
 	if x.Rule.HasURLTemplate() { // the upstream's URL can depend on headers and on the user
@@ -54,7 +69,13 @@ func flag(b bool) int {
 func privacyOf(x *exchange.Exchange, asked *httpcache.Request) httpcache.Privacy {
 	edit := requestEdit(x)
 	switch {
-	case len(x.Rule.Spec.Auth) > 0, x.ParentAuth, asked.Credentials, asked.ProxyIdentity, x.Tenant != nil, x.ClientCert != nil, setsFromRequest(edit, "authorization"):
+	case len(x.Rule.Spec.Auth) > 0,
+		x.ParentAuth,
+		asked.Credentials,
+		asked.ProxyIdentity,
+		x.Tenant != nil,
+		x.ClientCert != nil,
+		setsFromRequest(edit, "authorization"):
 		return httpcache.Authenticated
 	case asked.Cookies && sendsCookies(x, edit), setsFromRequest(edit, "cookie"):
 		return httpcache.WithCookies
@@ -139,7 +160,10 @@ func (r *route) appendPartition(b []byte, x *exchange.Exchange, privacy httpcach
 
 // isVerified reports whether the route's authentication has established the value of s.
 func isVerified(x *exchange.Exchange, s separator) bool {
-	return len(x.Rule.Spec.Auth) > 0 && (s.kind == "tenant" || s.kind == "claim" || (s.kind == "header" && slices.Contains(x.AuthHeaders, s.name)))
+	return len(x.Rule.Spec.Auth) > 0 &&
+		(s.kind == "tenant" ||
+			s.kind == "claim" ||
+			(s.kind == "header" && slices.Contains(x.AuthHeaders, s.name)))
 }
 
 // appendValue appends nothing if the request lacks the value.

@@ -61,7 +61,13 @@ func newPurges(now func() time.Time, apply func([]*purge)) *purges {
 		applied: map[string]appliedPurge{},
 	}
 	p.deleted, _ = simplelru.NewLRU(maxPurges, nil) // it only fails for a size below 1
-	p.saved = saved.NewMap(saved.MapConfig{File: "cache-purges.snapshot", Values: p.values, Now: now, Merge: p.merge, Changed: func() {}})
+	p.saved = saved.NewMap(saved.MapConfig{
+		File:    "cache-purges.snapshot",
+		Values:  p.values,
+		Now:     now,
+		Merge:   p.merge,
+		Changed: func() {},
+	})
 	return p
 }
 
@@ -188,7 +194,10 @@ func (ps *purges) oldestFirst() (ids []string, all map[string]appliedPurge) {
 	ps.mu.Lock()
 	all = maps.Clone(ps.applied)
 	ps.mu.Unlock()
-	return slices.SortedFunc(maps.Keys(all), func(a, b string) int { return cmp.Or(all[a].at.Compare(all[b].at), cmp.Compare(a, b)) }), all
+	ids = slices.SortedFunc(maps.Keys(all), func(a, b string) int {
+		return cmp.Or(all[a].at.Compare(all[b].at), cmp.Compare(a, b))
+	})
+	return ids, all
 }
 
 func (ps *purges) prepareRemoval(ids []string) (change []byte) {

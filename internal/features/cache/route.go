@@ -105,7 +105,11 @@ func (l *lookup) answer(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 // isBoundToClient reports whether the response depends on more than the request's head: on a body, or on a session
 // or connection that the client has with one endpoint.
 func isBoundToClient(x *exchange.Exchange, asked *httpcache.Request) bool {
-	if x.Length != 0 || x.Upgrade != nil || x.GRPC || (asked.Credentials && x.AuthenticatesConn()) || x.Private.EndpointOf(x.Target.Upstream) != nil {
+	if x.Length != 0 ||
+		x.Upgrade != nil ||
+		x.GRPC ||
+		(asked.Credentials && x.AuthenticatesConn()) ||
+		x.Private.EndpointOf(x.Target.Upstream) != nil {
 		return true
 	}
 	return hasSessionID(x, x.Fields) || hasSessionID(x, x.AuthUpstreamFields)
@@ -115,7 +119,8 @@ func isBoundToClient(x *exchange.Exchange, asked *httpcache.Request) bool {
 // share of a split. If it got hits instead, it would alternate between the shares.
 func needsStickyCookie(x *exchange.Exchange) bool {
 	sticky := x.Target.Upstream.Sticky
-	return sticky != nil && sticky.Header == "" && x.StickyEndpoint == nil && len(x.Rule.Targets) > 1
+	usesCookie := sticky != nil && sticky.Header == ""
+	return usesCookie && x.StickyEndpoint == nil && len(x.Rule.Targets) > 1
 }
 
 // hasSessionID reports whether fields have the header of the upstream's sticky sessions.

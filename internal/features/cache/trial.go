@@ -57,7 +57,10 @@ func (c *cache) savesFetch(x *exchange.Exchange, rule *routetable.Rule) bool {
 	return c.store.contains(newURL(x.Host, x.Path, x.Query).address(), func(e *entry) bool {
 		isServed := e.policy.Use(&httpcache.Request{}, now) != httpcache.Validate
 		isRevalidated := !isServed && !e.policy.HasEnded(now) && httpcache.AppendValidators(nil, e.fields) != nil
-		return (isServed || isRevalidated) && e.policy.Admits(privacy) && e.isVariant(r.appendVariant(nil, x, e.policy.Vary))
+		if !isServed && !isRevalidated {
+			return false
+		}
+		return e.policy.Admits(privacy) && e.isVariant(r.appendVariant(nil, x, e.policy.Vary))
 	})
 }
 

@@ -95,7 +95,10 @@ func appendRespelled(b, text []byte, isQuery bool) []byte {
 
 // unescapeAt returns the byte that begins at index i. A percent sign that begins no valid escape is an ordinary byte.
 func unescapeAt(text []byte, i int) (c byte, isEscaped bool) {
-	if text[i] != '%' || i+2 >= len(text) || canonical.Unhex(text[i+1]) < 0 || canonical.Unhex(text[i+2]) < 0 {
+	if text[i] != '%' ||
+		i+2 >= len(text) ||
+		canonical.Unhex(text[i+1]) < 0 ||
+		canonical.Unhex(text[i+2]) < 0 {
 		return text[i], false
 	}
 	return byte(canonical.Unhex(text[i+1])<<4 | canonical.Unhex(text[i+2])), true

@@ -61,7 +61,8 @@ func (c *call) read(proxy filter.Proxy, x *exchange.Exchange, applicable []*live
 		c.operation = llmusage.Paid // a server may also ignore the end of the path and run the model
 	}
 	isReadable := c.request.IsObject() && scanned < longestRequest
-	if isRequired && c.operation == llmusage.Completion && !isReadable && x.Result.Problem == nil {
+	needsReadableBody := isRequired && c.operation == llmusage.Completion
+	if needsReadableBody && !isReadable && x.Result.Problem == nil {
 		// The server might still understand the body, for example in UTF-16, and send a stream without a usage.
 		x.Result.Reject(*problem.Invalid(http.StatusBadRequest, "The route's token limit needs a request body that is one JSON object in UTF-8, and smaller than 64 MiB."))
 	}

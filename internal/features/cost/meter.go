@@ -85,7 +85,9 @@ func (m *meter) readHeaderCosts(fields []message.Field) {
 			continue
 		}
 		value, count := message.Named(fields, r.limit.Cost.Header)
-		if cost, err := strconv.ParseFloat(string(value), 64); count == 1 && err == nil && cost >= 0 && !math.IsInf(cost, 0) {
+		cost, err := strconv.ParseFloat(string(value), 64)
+		isValid := err == nil && cost >= 0 && !math.IsInf(cost, 0)
+		if count == 1 && isValid {
 			if m.headerCosts == nil {
 				m.headerCosts = map[string]int64{}
 			}
@@ -158,7 +160,8 @@ func (m *meter) countTokens(x *exchange.Exchange, isFree, isComplete bool) llmus
 	}
 	tokens := m.body.scanner.Usage(isComplete, m.call.prompt.Tokens(size))
 	isFreeOperation := m.call.isFree() && !m.body.scanner.IsEventStream() // only a running model sends events
-	if m.call.operation == llmusage.Update || (tokens.Estimated && (isFree || isFreeOperation)) {
+	ignoresEstimate := tokens.Estimated && (isFree || isFreeOperation)
+	if m.call.operation == llmusage.Update || ignoresEstimate {
 		return llmusage.Usage{}
 	}
 	isUnscanned := m.hasResponse && m.body.ResponseBody == nil

@@ -56,7 +56,11 @@ func (p *pages) Response(x *exchange.Exchange) *filter.Response {
 	x.Result.Status = original.Status // for ${error.status}
 	var r *filter.Response
 	if page.Upstream == "" {
-		r = &filter.Response{Status: cmp.Or(page.Status, original.Status), Fields: message.Append(nil, "content-type", []byte(page.ContentType)), Body: p.host.Proxy.AppendText(nil, x, page.Body)}
+		r = &filter.Response{
+			Status: cmp.Or(page.Status, original.Status),
+			Fields: message.Append(nil, "content-type", []byte(page.ContentType)),
+			Body:   p.host.Proxy.AppendText(nil, x, page.Body),
+		}
 	} else {
 		r = p.fetch(x, page)
 	}
@@ -73,7 +77,10 @@ func (p *pages) Response(x *exchange.Exchange) *filter.Response {
 func (p *pages) forGatewayError(x *exchange.Exchange) *filter.Response {
 	e := x.Result.Problem
 	page := x.ErrorPage(e)
-	if page == nil || page.Upstream == "" || e.Code == problem.Overloaded || e.StatusCode() == exchange.StatusClientClosed {
+	if page == nil || page.Upstream == "" {
+		return nil
+	}
+	if e.Code == problem.Overloaded || e.StatusCode() == exchange.StatusClientClosed {
 		return nil
 	}
 	return p.fetch(x, page)

@@ -71,11 +71,15 @@ func policyOf(r *Response, authorized bool, now time.Time) policy {
 		mustRevalidate:  d.MustRevalidate,
 		proxyRevalidate: d.ProxyRevalidate || d.SharedMaxAge.Present,
 	}
-	p.ownerOnly = authorized && !p.public && !p.mustRevalidate && !d.SharedMaxAge.Present
+	isShareable := p.public || p.mustRevalidate || d.SharedMaxAge.Present
+	p.ownerOnly = authorized && !isShareable
 	p.setLifetime(fields, &d, now)
 	for _, name := range [...]string{"cdn-cache-control", "surrogate-control"} { // for shared caches only
 		cdn := fieldvalue.ParseDirectives(fields, name)
-		p.private = p.private || cdn.NoStore || cdn.NoCache || fieldvalue.Mentions(fields, name, "private")
+		p.private = p.private ||
+			cdn.NoStore ||
+			cdn.NoCache ||
+			fieldvalue.Mentions(fields, name, "private")
 		if cdn.MaxAge.Present {
 			p.sharedFresh = min(p.sharedFresh, seconds(cdn.MaxAge.Duration))
 			p.hasLifetime = true
@@ -132,7 +136,8 @@ func (p *policy) String() string {
 		}
 	}
 	// With a lifetime or must-revalidate of another part, a shared cache might store a part that is ownerOnly.
-	private := p.private || (p.ownerOnly && (p.hasLifetime || p.mustRevalidate))
+	mightLeak := p.ownerOnly && (p.hasLifetime || p.mustRevalidate)
+	private := p.private || mightLeak
 	add(private, "private")
 	add(p.noStore, "no-store")
 	if !p.noStore {

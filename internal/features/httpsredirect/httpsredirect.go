@@ -40,7 +40,10 @@ func New(cfg Config) filter.Feature {
 
 // Applies reports whether a request without TLS is redirected.
 func (c Config) Applies(table *routetable.Table, r *routetable.Request) bool {
-	if !c.On || r.Listener != "http" || len(r.Host) == 0 || bytes.HasPrefix(r.Path, []byte(challengePath)) {
+	if !c.On || r.Listener != "http" {
+		return false
+	}
+	if len(r.Host) == 0 || bytes.HasPrefix(r.Path, []byte(challengePath)) {
 		return false
 	}
 	if hit, ok := table.Match(r); ok && allowsHTTP(hit.Rule.Spec) {

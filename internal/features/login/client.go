@@ -151,7 +151,10 @@ type outageError struct{ error }
 func isOutage(err error) bool {
 	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		status := refusal.Response.StatusCode
-		return status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout || blamesClient(err)
+		return status >= 500 ||
+			status == http.StatusTooManyRequests ||
+			status == http.StatusRequestTimeout ||
+			blamesClient(err)
 	}
 	_, isMarked := errors.AsType[outageError](err)
 	_, isUnanswered := errors.AsType[*url.Error](err)

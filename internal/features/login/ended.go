@@ -105,7 +105,8 @@ func (e *endedLogins) latest(keys []string) int64 {
 // be saved, it takes effect all the same, and end returns an error.
 func (e *endedLogins) end(upTo int64, keys ...string) (change []byte, err error) {
 	for _, key := range keys {
-		change = crdt.Entry{Key: key, Version: max(uint64(upTo), e.Version(key)+1), Value: []byte{1}}.Append(change)
+		version := max(uint64(upTo), e.Version(key)+1)
+		change = crdt.Entry{Key: key, Version: version, Value: []byte{1}}.Append(change)
 	}
 	if err = e.saved.Commit(keys[0], func() ([]byte, error) { return change, nil }); err != nil {
 		_ = e.saved.Merge(change) // the change is well-formed

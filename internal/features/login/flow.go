@@ -83,7 +83,13 @@ func (f *feature) start(x *exchange.Exchange, methods []*method) *filter.Respons
 // methodFor chooses among the methods of a host. It prefers the named route, and then the route that serves a path.
 func methodFor(x *exchange.Exchange, methods []*method, route, path string) *method {
 	names := []string{route}
-	request := routetable.Request{Listener: x.Listener, Method: []byte(http.MethodGet), Host: x.Host, Path: routedPath(x, path), Fields: &x.Scratch.View}
+	request := routetable.Request{
+		Listener: x.Listener,
+		Method:   []byte(http.MethodGet),
+		Host:     x.Host,
+		Path:     routedPath(x, path),
+		Fields:   &x.Scratch.View,
+	}
 	if hit, ok := x.Table.Compiled.Match(&request); ok {
 		names = append(names, hit.Rule.Name)
 	}

@@ -83,7 +83,8 @@ func (id identity) updated(said statements) identity {
 	}
 	for _, claim := range userClaims() {
 		name := id.Claims.first(claim)
-		if name != "" && name != next.Claims.first(claim) && len(next.FormerNames) < maxFormerNames && !slices.Contains(next.FormerNames, name) {
+		hasChanged := name != "" && name != next.Claims.first(claim)
+		if hasChanged && len(next.FormerNames) < maxFormerNames && !slices.Contains(next.FormerNames, name) {
 			next.FormerNames = append(slices.Clip(next.FormerNames), name)
 		}
 	}

@@ -111,7 +111,8 @@ func (in *introspector) whyInvalid(c claims) string {
 		return "The token has expired."
 	case isOtherThan("token_type", "bearer", "access_token"), isOtherThan("token_use", "access_token", "access"), isBound:
 		return "The token is not a bearer access token."
-	case len(c["iss"]) > 0 && c.first("iss") != in.issuer, in.spec.Audience != "" && len(c["aud"]) > 0 && !slices.Contains(c["aud"], in.spec.Audience):
+	case len(c["iss"]) > 0 && c.first("iss") != in.issuer,
+		in.spec.Audience != "" && len(c["aud"]) > 0 && !slices.Contains(c["aud"], in.spec.Audience):
 		return "The issuer or audience of the token does not match this route."
 	case in.spec.AllowUntypedTokens:
 	case in.spec.Audience != "" && len(c["aud"]) == 0:

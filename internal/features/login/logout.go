@@ -17,7 +17,8 @@ import (
 
 // hintCookie returns the cookie with the ID token. Only a logout needs that token, so other requests do not carry it.
 func (m *method) hintCookie(x *exchange.Exchange) cookie {
-	return cookie{name: hintPrefix + m.name, path: strings.ReplaceAll(string(x.Proxied.Prefix), ";", "%3B") + logoutPath, domain: m.jar.domain}
+	path := strings.ReplaceAll(string(x.Proxied.Prefix), ";", "%3B") + logoutPath
+	return cookie{name: hintPrefix + m.name, path: path, domain: m.jar.domain}
 }
 
 // logOut ends the logins of the browser on this host, and sends the browser on to the provider's logout page.
@@ -92,7 +93,8 @@ func isIntended(x *exchange.Exchange) bool {
 		}
 	}
 	if site, ok := x.Header("sec-fetch-site"); ok { // browsers send it only over HTTPS and to localhost
-		return (string(site) == "same-origin" || string(site) == "none") && (string(x.Method) == http.MethodPost || filter.IsNavigation(x))
+		isFromSiteOrUser := string(site) == "same-origin" || string(site) == "none"
+		return isFromSiteOrUser && (string(x.Method) == http.MethodPost || filter.IsNavigation(x))
 	}
 	for _, name := range []string{"origin", "referer"} {
 		if from, ok := x.Header(name); ok {
@@ -112,7 +114,8 @@ func (m *method) endSession(s *openedSession) {
 	if sid := s.Claims.first("sid"); sid != "" {
 		keys = append(keys, m.claimKey("sid", sid))
 	}
-	_, err := m.ended.end(max(m.node.Now().UnixMilli(), s.Started), m.limitKeys(s.Claims.first("sub"), keys...)...)
+	upTo := max(m.node.Now().UnixMilli(), s.Started)
+	_, err := m.ended.end(upTo, m.limitKeys(s.Claims.first("sub"), keys...)...)
 	m.count("logout", err == nil)
 	if err != nil {
 		m.node.Log.Error().Err(err).Msg("a logout is in effect, but is not saved yet")
@@ -150,7 +153,8 @@ func (m *method) logoutURL(x *exchange.Exchange) string {
 		return m.spec.AfterLogout
 	}
 	var idToken string
-	_ = m.open(string(x.StickyCookie(m.hintCookie(x).name)), &idToken, "hint", m.scope, string(m.site(x))) // the hint is optional
+	sealed := string(x.StickyCookie(m.hintCookie(x).name))
+	_ = m.open(sealed, &idToken, "hint", m.scope, string(m.site(x))) // the hint is optional
 	query := to.Query()
 	for name, value := range map[string]string{"client_id": m.id, "id_token_hint": idToken, "post_logout_redirect_uri": m.spec.AfterLogout} {
 		if value != "" && !query.Has(name) {

@@ -142,7 +142,10 @@ func (m *method) usableClaims(s *session) claims {
 
 // lacksToken reports whether the route passes an access token on, and only a new login can supply that token.
 func (m *method) lacksToken(s *session, now time.Time) bool {
-	return m.spec.AccessTokenHeader != "" && (s.AccessToken == "" || (s.TokenEnd != 0 && now.UnixMilli() >= s.TokenEnd))
+	if m.spec.AccessTokenHeader == "" {
+		return false
+	}
+	return s.AccessToken == "" || (s.TokenEnd != 0 && now.UnixMilli() >= s.TokenEnd)
 }
 
 // userName returns the name of a user for the access log. `meshgw logout` accepts this name.
@@ -169,8 +172,10 @@ func (m *method) sessionOf(x *exchange.Exchange, now time.Time) *openedSession {
 		return nil
 	}
 	keysAt := m.keys.Revision()
-	if s, ok := m.sessions.Get(value, now); ok && s.keysAt == keysAt && s.scope == m.scope && s.site == string(m.site(x)) {
-		return s
+	if s, ok := m.sessions.Get(value, now); ok && s.keysAt == keysAt {
+		if s.scope == m.scope && s.site == string(m.site(x)) {
+			return s
+		}
 	}
 	s := &openedSession{session: new(session), scope: m.scope, site: string(m.site(x)), keysAt: keysAt}
 	if m.open(string(value), s.session, "session", s.scope, s.site) != nil {
@@ -184,8 +189,11 @@ func (m *method) sessionOf(x *exchange.Exchange, now time.Time) *openedSession {
 // isValid reports whether a session is still on, and has all the claims that the route and the tenants read. A
 // session from before a change of the route may lack a claim that the user has.
 func (m *method) isValid(x *exchange.Exchange, s *openedSession, now time.Time) bool {
-	return now.UnixMilli() < min(s.End, s.Started+m.lifetime.Milliseconds()) && !m.ended.has(s) &&
-		s.Claims.hasAll(m.needed) && s.Claims.hasAll(x.Table.Compiled.TenantClaims())
+	end := min(s.End, s.Started+m.lifetime.Milliseconds())
+	if now.UnixMilli() >= end || m.ended.has(s) {
+		return false
+	}
+	return s.Claims.hasAll(m.needed) && s.Claims.hasAll(x.Table.Compiled.TenantClaims())
 }
 
 // sessionCookie returns the headers that give the client a session.

@@ -46,7 +46,10 @@ func link(address, text string) string {
 // the address at which a login starts. The route's error_pages usually take precedence.
 func (f *feature) errorBody(x *exchange.Exchange) *filter.Response {
 	e := *x.Result.Problem
-	if x.Rule == nil || usesOwnPage(x, &e) || !slices.ContainsFunc(x.Rule.Rule.Auth, func(a routetable.Auth) bool { return a.Login != nil }) {
+	if x.Rule == nil || usesOwnPage(x, &e) {
+		return nil
+	}
+	if !slices.ContainsFunc(x.Rule.Rule.Auth, func(a routetable.Auth) bool { return a.Login != nil }) {
 		return nil
 	}
 	title := "The login failed"

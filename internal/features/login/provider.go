@@ -70,9 +70,12 @@ func discover(ctx context.Context, from source, client *http.Client) (*provider,
 	if p.IssuerURL != from.issuer {
 		return nil, fmt.Errorf("the provider calls itself %.200q: set issuer to exactly that value", p.IssuerURL)
 	}
-	for _, address := range []string{p.AuthURL, p.TokenURL, p.UserInfoURL, p.JWKSURL, p.EndSessionURL, p.IntrospectionURL} {
+	allowsHTTP := !strings.HasPrefix(from.document, "https:")
+	endpoints := []string{p.AuthURL, p.TokenURL, p.UserInfoURL, p.JWKSURL, p.EndSessionURL, p.IntrospectionURL}
+	for _, address := range endpoints {
 		u, err := url.Parse(address) // it rejects control characters, which must not reach a header
-		if address != "" && (err != nil || (u.Scheme != "https" && (u.Scheme != "http" || strings.HasPrefix(from.document, "https:")))) {
+		isUsable := err == nil && (u.Scheme == "https" || (u.Scheme == "http" && allowsHTTP))
+		if address != "" && !isUsable {
 			return nil, fmt.Errorf("the document names the endpoint %.200q, which is not an https:// URL", address)
 		}
 	}

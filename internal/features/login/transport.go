@@ -21,7 +21,9 @@ func newHTTPClient(transport http.RoundTripper) *http.Client {
 // checkRedirect follows no redirect that could take credentials elsewhere, or that leaves HTTPS.
 func checkRedirect(to *http.Request, via []*http.Request) error {
 	first := via[0]
-	if len(via) > 3 || first.Method != http.MethodGet || first.Header.Get("Authorization") != "" || (first.URL.Scheme == "https" && to.URL.Scheme != "https") {
+	mayHaveCredentials := first.Method != http.MethodGet || first.Header.Get("Authorization") != ""
+	leavesHTTPS := first.URL.Scheme == "https" && to.URL.Scheme != "https"
+	if len(via) > 3 || mayHaveCredentials || leavesHTTPS {
 		return http.ErrUseLastResponse
 	}
 	return nil

@@ -51,8 +51,15 @@ func newEntry(host string, content []byte, version uint64) *entry {
 	var r record
 	_ = json.Unmarshal(content, &r)
 	e := &entry{
-		version:   version,
-		shown:     api.Maintenance{Host: host, Allow: r.Allow, CustomPage: r.Page != "", Reason: r.Reason, By: r.By, Since: r.Since},
+		version: version,
+		shown: api.Maintenance{
+			Host:       host,
+			Allow:      r.Allow,
+			CustomPage: r.Page != "",
+			Reason:     r.Reason,
+			By:         r.By,
+			Since:      r.Since,
+		},
 		rejection: problem.Error{Code: problem.Maintenance, Detail: "The host is in maintenance mode."},
 		response: filter.Response{
 			Status: http.StatusServiceUnavailable,

@@ -34,7 +34,13 @@ type store struct {
 func newStore(now func() time.Time) *store {
 	acceptAll := func(string, []byte) error { return nil } // newEntry copes with any content
 	s := &store{values: owned.NewMap(owned.Bounds{Entries: maxHosts, Key: maxHost, Content: maxRecord, Bytes: maxBytes}, acceptAll)}
-	s.saved = saved.NewMap(saved.MapConfig{File: "maintenance.snapshot", Values: s.values, Now: now, Merge: s.merge, Changed: func() {}})
+	s.saved = saved.NewMap(saved.MapConfig{
+		File:    "maintenance.snapshot",
+		Values:  s.values,
+		Now:     now,
+		Merge:   s.merge,
+		Changed: func() {},
+	})
 	s.index.Store(&index{})
 	return s
 }

@@ -148,7 +148,8 @@ func (s *Starter) want(upstream string) (answer, error) {
 	}
 	// If the endpoints passed their probes all through the stop, the end of the call is the only sign of the start.
 	r := s.records.find(upstream)
-	return answer{Cause: st.cause, Hold: st.isCalling && st.failures == 0 && r.isStopped() && !r.Down}, nil
+	isFirstCall := st.isCalling && st.failures == 0
+	return answer{Cause: st.cause, Hold: isFirstCall && r.isStopped() && !r.Down}, nil
 }
 
 // find returns how an upstream is started, or nil. An upstream that has on_demand only in the table on trial is started

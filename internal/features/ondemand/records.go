@@ -30,8 +30,15 @@ type records struct {
 
 func newRecords(changed func(upstream string)) *records {
 	bounds := crdt.Bounds{Entries: 100_000, Graves: 1024, Key: 1024, Value: 2048} // far more than tables have
-	r := &records{changed: changed, Map: crdt.NewTrackedMap(bounds, func(_ string, value []byte) error { return json.Unmarshal(value, new(record)) })}
-	r.file = saved.NewFile(saved.Content{Name: "on-demand.snapshot", Snapshot: r.Snapshot, Restore: r.Merge, Digest: r.Digest, Interval: time.Second})
+	validate := func(_ string, value []byte) error { return json.Unmarshal(value, new(record)) }
+	r := &records{changed: changed, Map: crdt.NewTrackedMap(bounds, validate)}
+	r.file = saved.NewFile(saved.Content{
+		Name:     "on-demand.snapshot",
+		Snapshot: r.Snapshot,
+		Restore:  r.Merge,
+		Digest:   r.Digest,
+		Interval: time.Second,
+	})
 	return r
 }
 

@@ -237,7 +237,9 @@ func (s *Status) append(b []byte) []byte {
 		return b
 	}
 	b = appendMessage(b, 2, func(b []byte) []byte {
-		return appendText(appendNumber(appendNumber(b, 1, uint64(min(s.Requests, math.MaxUint32))), 2, unitOf(s.Per)), 3, s.Name)
+		b = appendNumber(b, 1, uint64(min(s.Requests, math.MaxUint32)))
+		b = appendNumber(b, 2, unitOf(s.Per))
+		return appendText(b, 3, s.Name)
 	})
 	b = appendNumber(b, 3, uint64(min(max(0, s.Remaining), math.MaxUint32)))
 	return appendMessage(b, 4, func(b []byte) []byte {

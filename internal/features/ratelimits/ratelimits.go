@@ -78,7 +78,12 @@ func decideCall(x *exchange.Exchange, limiter filter.Limiter, request *Request) 
 	limits := findLimits(x, limiter, request)
 	for i := range limits { // before any wait, so that all home nodes are asked at the same time
 		if l := &limits[i]; l.Limit != nil && len(l.Quotas) > 0 {
-			ask := quota.Ask{Limit: l.Quotas[0], Key: l.key, Cost: request.Cost(&request.Descriptors[i]), Charge: quota.ChargeCall}
+			ask := quota.Ask{
+				Limit:  l.Quotas[0],
+				Key:    l.key,
+				Cost:   request.Cost(&request.Descriptors[i]),
+				Charge: quota.ChargeCall,
+			}
 			if request.Descriptors[i].HasOwnCost() {
 				ask.Charge = quota.ChargeCallAlways
 			}

@@ -23,7 +23,12 @@ func (f *feature) lacks(rules []*routetable.Rule) (all []api.Mistake) {
 			continue
 		}
 		report := func(field string, err error) {
-			all = append(all, api.Mistake{Object: rule.Spec.ID().String(), Field: field, Detail: err.Error(), Warning: field != dirField})
+			all = append(all, api.Mistake{
+				Object:  rule.Spec.ID().String(),
+				Field:   field,
+				Detail:  err.Error(),
+				Warning: field != dirField,
+			})
 		}
 		if field, err := checkFiles(f.roots, rule.Spec.Files); err != nil {
 			report(field, err)

@@ -43,7 +43,13 @@ func newDirectory(f *feature, path string) *directory { return &directory{featur
 func (d *directory) pathOf(name string) string { return d.path + "//" + name }
 
 func isAbsent(err error) bool {
-	return err != nil && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, unix.ENAMETOOLONG) || errors.Is(err, unix.ELOOP))
+	if err == nil {
+		return false
+	}
+	return errors.Is(err, fs.ErrNotExist) ||
+		errors.Is(err, unix.ENOTDIR) ||
+		errors.Is(err, unix.ENAMETOOLONG) ||
+		errors.Is(err, unix.ELOOP)
 }
 
 // isRefusedLink reports whether os.Root has refused a path. It does not export that error, but all its other errors

@@ -46,9 +46,10 @@ func isCompressed(mediaType string) bool {
 
 // builtInTypes are the media types by extension. Package mime reads the machine's files, so nodes could disagree.
 var builtInTypes = map[string]string{
-	".html": "text/html; charset=utf-8", ".htm": "text/html; charset=utf-8",
-	".css": "text/css; charset=utf-8",
-	".js":  "text/javascript; charset=utf-8", ".mjs": "text/javascript; charset=utf-8", ".cjs": "text/javascript; charset=utf-8",
+	".html": "text/html; charset=utf-8",
+	".htm":  "text/html; charset=utf-8",
+	".css":  "text/css; charset=utf-8",
+	".js":   "text/javascript; charset=utf-8", ".mjs": "text/javascript; charset=utf-8", ".cjs": "text/javascript; charset=utf-8",
 	".txt": "text/plain; charset=utf-8", ".text": "text/plain; charset=utf-8", ".log": "text/plain; charset=utf-8", ".asc": "text/plain; charset=utf-8",
 	".md":   "text/markdown; charset=utf-8",
 	".csv":  "text/csv; charset=utf-8",

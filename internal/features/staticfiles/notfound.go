@@ -30,7 +30,10 @@ func (f *feature) notFoundPage(x *exchange.Exchange) *filter.Response {
 	s := search{directory: newDirectory(f, path.Clean(spec.Dir))}
 	defer s.close()
 	page, err := s.find(spec.NotFound[1:])
-	if err != nil || page.size > maxNotFoundPage || (page.size > freeBody && !filter.Reserve(x, int(page.size))) {
+	if err != nil || page.size > maxNotFoundPage {
+		return nil
+	}
+	if page.size > freeBody && !filter.Reserve(x, int(page.size)) {
 		return nil
 	}
 	content, err := s.readAll(page)

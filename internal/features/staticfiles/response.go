@@ -51,7 +51,8 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 	}
 	r := &filter.Response{Status: status, Fields: l.bodyFields(f), VariesByEncoding: l.variesByEncoding}
 	if status == 206 {
-		r.Fields = message.Append(r.Fields, "content-range", fmt.Appendf(nil, "bytes %d-%d/%d", part.offset, part.offset+part.length-1, f.size))
+		contentRange := fmt.Appendf(nil, "bytes %d-%d/%d", part.offset, part.offset+part.length-1, f.size)
+		r.Fields = message.Append(r.Fields, "content-range", contentRange)
 	}
 	if f.isSmall() {
 		r.Body = f.content[part.offset:][:part.length]

@@ -87,7 +87,8 @@ func (r *Rules) allowsAddress(address string) bool {
 		suffix, isWildcard := strings.CutPrefix(pattern, "*")
 		// Both sides have the same length in bytes, so no other Unicode letter can fold to a letter of the ASCII pattern.
 		extra := len(domain) - len(suffix)
-		if ((isWildcard && extra > 0) || (!isWildcard && extra == 0)) && strings.EqualFold(domain[extra:], suffix) {
+		hasFittingLength := (isWildcard && extra > 0) || (!isWildcard && extra == 0)
+		if hasFittingLength && strings.EqualFold(domain[extra:], suffix) {
 			return true
 		}
 	}

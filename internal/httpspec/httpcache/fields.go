@@ -25,7 +25,11 @@ func StoredFields(fields []message.Field, received time.Time) []message.Field {
 	for i, f := range kept {
 		text = append(append(text, f.Name...), f.Value...)
 		line := slices.Clip(text[len(text)-len(f.Name)-len(f.Value):])
-		kept[i] = message.Field{Name: slices.Clip(line[:len(f.Name)]), Value: line[len(f.Name):], ID: f.ID}
+		kept[i] = message.Field{
+			Name:  slices.Clip(line[:len(f.Name)]),
+			Value: line[len(f.Name):],
+			ID:    f.ID,
+		}
 	}
 	if _, count := message.Find(kept, message.Date); count == 0 {
 		kept = message.Append(kept, "date", received.UTC().AppendFormat(nil, http.TimeFormat))

@@ -51,7 +51,10 @@ type Policy struct {
 func Evaluate(status int, fields []message.Field, s Settings, requested, received time.Time) (p Policy, storable bool) {
 	d := fieldvalue.ParseDirectives(fields, "cache-control")
 	d.NoCache = fieldvalue.Mentions(fields, "cache-control", "no-cache")
-	if !isStorableStatus(status, d.MustUnderstand) || mentionsPrivacy(fields) || has(fields, "set-cookie", "set-cookie2") || isEventStream(fields) {
+	if !isStorableStatus(status, d.MustUnderstand) ||
+		mentionsPrivacy(fields) ||
+		has(fields, "set-cookie", "set-cookie2") ||
+		isEventStream(fields) {
 		return p, false
 	}
 	if p.Vary, storable = varyOf(fields); !storable {

@@ -43,14 +43,16 @@ func ParseRequest(fields []message.Field, s Settings) (r Request) {
 		case !message.HasPrefixFold(f.Name, "if-"):
 		case isOneOf(f, "if-none-match", "if-modified-since"):
 			r.Conditional = true
-		case isOneOf(f, "if-match", "if-unmodified-since"): // only the upstream evaluates these (RFC 9111, section 4.3.2)
+		case isOneOf(f, "if-match", "if-unmodified-since"):
+			// Only the upstream evaluates these headers (RFC 9111, section 4.3.2).
 			r.Bypass = true
 		}
 	}
 	if hasDirectives && !s.IgnoreRequestDirectives {
 		d := fieldvalue.ParseDirectives(fields, "cache-control")
 		r.Bypass = r.Bypass || d.NoStore
-		r.Reload = d.NoCache || (d.MaxAge.Present && d.MaxAge.Duration == 0) || forbidsByPragma(fields)
+		hasZeroMaxAge := d.MaxAge.Present && d.MaxAge.Duration == 0
+		r.Reload = d.NoCache || hasZeroMaxAge || forbidsByPragma(fields)
 		r.maxAge = d.MaxAge
 		r.minFresh = d.MinFresh.Duration
 	}

@@ -87,5 +87,6 @@ func AcceptEncoding(fields []message.Field) string {
 }
 
 func isZeroWeight(weight []byte) bool {
-	return message.HasPrefixFold(weight, "q=0") && !slices.ContainsFunc(weight[len("q=0"):], func(c byte) bool { return c != '.' && c != '0' })
+	return message.HasPrefixFold(weight, "q=0") &&
+		!slices.ContainsFunc(weight[len("q=0"):], func(c byte) bool { return c != '.' && c != '0' })
 }

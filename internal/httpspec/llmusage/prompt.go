@@ -40,7 +40,8 @@ func (p *Prompt) Scan(piece []byte) {
 
 // isBase64 reports whether c is in the standard or in the URL-safe alphabet.
 func isBase64(c byte) bool {
-	return ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9') || c == '+' || c == '/' || c == '-' || c == '_'
+	return ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9') ||
+		c == '+' || c == '/' || c == '-' || c == '_'
 }
 
 // Tokens returns the estimate for a body of this size, which is negative if it is unknown. The bytes that were not

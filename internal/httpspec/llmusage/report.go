@@ -61,7 +61,8 @@ func (r *report) Usage(isComplete bool, estimatedInput int64) Usage {
 	// one more event follows the usage.
 	hasJustReported := u.Output > 0 && r.events-r.reported <= 1
 	lacksOutput := u.Output == 0 && hasText && r.events > 1
-	if r.reported == 0 || lacksOutput || (!isComplete && !hasJustReported) {
+	wasCutOff := !isComplete && !hasJustReported
+	if r.reported == 0 || lacksOutput || wasCutOff {
 		u.Output = max(u.Output, r.events, outputBytes/bytesPerToken)
 		if r.isBackground {
 			u.Output = max(u.Output, ExpectedOutput)

@@ -104,7 +104,8 @@ func (r *Request) Output(expected int64) (tokens int64, isBounded bool) {
 	if each == 0 {
 		each = expected
 	}
-	return int64(min(float64(each)*float64(max(1, r.choices))*float64(max(1, r.prompts)), MaxCount)), r.maxTokens > 0
+	total := float64(each) * float64(max(1, r.choices)) * float64(max(1, r.prompts))
+	return int64(min(total, MaxCount)), r.maxTokens > 0
 }
 
 // MayHaveWork reports whether the scanned bytes are more than an empty body or an object with only data to store.
@@ -194,7 +195,10 @@ func (r *Request) close() {
 	case r.depth == 1:
 		r.isClosed = true
 		r.end = r.scanned
-	case r.depth == 2 && !r.isInArray && r.keys[0] == "stream_options" && r.optionsEdit.Text == "":
+	case r.depth == 2 &&
+		!r.isInArray &&
+		r.keys[0] == "stream_options" &&
+		r.optionsEdit.Text == "":
 		r.optionsEdit = Edit{Start: r.scanned, End: r.scanned, Text: includeUsage}
 		if r.optionsCount > 0 {
 			r.optionsEdit.Text = "," + includeUsage

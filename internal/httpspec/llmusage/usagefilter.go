@@ -60,5 +60,8 @@ func hasOnlyUsage(line []byte) bool {
 		Usage   *struct{}  `json:"usage"`
 		Error   any        `json:"error"`
 	}
-	return json.Unmarshal(data, &event) == nil && event.Usage != nil && len(event.Choices) == 0 && event.Error == nil
+	if json.Unmarshal(data, &event) != nil {
+		return false
+	}
+	return event.Usage != nil && len(event.Choices) == 0 && event.Error == nil
 }

@@ -40,7 +40,8 @@ type Address struct {
 func ParseAddress(text string) (Address, error) {
 	host, port, err := net.SplitHostPort(text)
 	number, portErr := strconv.Atoi(port)
-	if err != nil || portErr != nil || number < 1 || number > 65535 || !canonical.IsHost(host) {
+	isPort := portErr == nil && number >= 1 && number <= 65535
+	if err != nil || !isPort || !canonical.IsHost(host) {
 		return Address{}, fmt.Errorf("%q is not an address such as 10.0.0.7:8080 or [2001:db8::7]:8080", text)
 	}
 	return Address{Host: host, Port: number}, nil
@@ -71,7 +72,8 @@ type Part struct {
 // CheckName returns an error if name cannot be that of a set.
 func CheckName(name string) error {
 	_, err := netip.ParseAddr(name)
-	if err == nil || len(name) > maxName || !canonical.IsHost(name) || strings.HasSuffix(name, ".") || strings.ToLower(name) != name {
+	isHostName := err != nil && len(name) <= maxName && canonical.IsHost(name)
+	if !isHostName || strings.HasSuffix(name, ".") || strings.ToLower(name) != name {
 		return fmt.Errorf("%q is not a valid name for an endpoint set: write it like a host name in lower case, such as cart.shop", name)
 	}
 	return nil

@@ -44,7 +44,8 @@ func Entry(name string, p Part) (key string, v owned.Value, err error) {
 	p.Addresses = slices.Clone(p.Addresses)
 	slices.SortFunc(p.Addresses, Address.compare)
 	p.Addresses = slices.Compact(p.Addresses)
-	return Key(name, p.Region), owned.Value{Source: p.Source, Content: encode(&p)}, errors.Join(CheckName(name), p.check())
+	v = owned.Value{Source: p.Source, Content: encode(&p)}
+	return Key(name, p.Region), v, errors.Join(CheckName(name), p.check())
 }
 
 // Put replaces the part of a region, without saving it. It reports whether that has changed anything. Errors are

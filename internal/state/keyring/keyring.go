@@ -34,7 +34,9 @@ func Parse(data []byte) ([][]byte, error) {
 	var errs []error
 	for i, text := range encoded {
 		keys[i], err = base64.StdEncoding.DecodeString(textfile.Trim(text))
-		if n := len(keys[i]); err != nil || (n != 16 && n != 24 && n != 32) {
+		n := len(keys[i])
+		hasKeySize := n == 16 || n == 24 || n == 32
+		if err != nil || !hasKeySize {
 			errs = append(errs, fmt.Errorf("key %d: want 16, 24 or 32 bytes in base64", i+1))
 		}
 	}

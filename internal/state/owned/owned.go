@@ -122,7 +122,13 @@ type Map struct {
 
 // NewMap returns an empty Map. check is called for what other nodes have written.
 func NewMap(b Bounds, check func(key string, content []byte) error) *Map {
-	limits := crdt.Bounds{Entries: 2 * b.Entries, Graves: MaxTombstones, Key: b.Key, Value: b.Content + MaxSource + 16, Bytes: 2 * b.Bytes}
+	limits := crdt.Bounds{
+		Entries: 2 * b.Entries,
+		Graves:  MaxTombstones,
+		Key:     b.Key,
+		Value:   b.Content + MaxSource + 16,
+		Bytes:   2 * b.Bytes,
+	}
 	limits.MinGroups = b.MinGroups
 	return &Map{
 		bounds: b,
@@ -160,13 +166,15 @@ func (m *Map) PrepareWrite(now time.Time, key string, v Value, again bool) (chan
 	if len(v.Content)+len(v.Previous)+fieldOverhead > m.bounds.Content {
 		v.Previous = nil
 	}
-	switch count, size := m.Size(); {
+	count, size := m.Size()
+	growth := len(v.Content) + len(v.Previous) - len(old.Content) - len(old.Previous)
+	switch {
 	case exists && bytes.Equal(v.Content, old.Content):
 		if !again {
 			return nil, nil
 		}
 		return m.PreparePut(key, versionFloor(now), old.encode()), nil
-	case !exists && count >= m.bounds.Entries, size+len(v.Content)+len(v.Previous)-len(old.Content)-len(old.Previous) > m.bounds.Bytes:
+	case !exists && count >= m.bounds.Entries, size+growth > m.bounds.Bytes:
 		return nil, ErrFull
 	}
 	if v.Source == "" {

@@ -82,7 +82,12 @@ func New(cfg Config) *Keys {
 	k := &Keys{cfg: cfg, values: crdt.NewMap(crdt.Bounds{Entries: maxKeys, Key: idSize, Value: secretSize}, checkKey)}
 	k.set.Store(&keySet{replaced: make(chan struct{})})
 	if cfg.File != "" {
-		k.file = saved.NewFile(saved.Content{Name: cfg.File, Snapshot: k.values.Snapshot, Restore: k.merge, Digest: k.values.Digest})
+		k.file = saved.NewFile(saved.Content{
+			Name:     cfg.File,
+			Snapshot: k.values.Snapshot,
+			Restore:  k.merge,
+			Digest:   k.values.Digest,
+		})
 	}
 	return k
 }
@@ -123,7 +128,9 @@ func (k *Keys) Open(purpose string, sealed []byte) ([]byte, error) {
 	if !ok || k.hasEnded(with.created) {
 		return nil, ErrUnknownKey
 	}
-	data, err := with.cipher(sealed[idSize:idSize+saltSize], purpose).Open(nil, make([]byte, nonceSize), sealed[idSize+saltSize:], nil)
+	salt := sealed[idSize : idSize+saltSize]
+	ciphertext := sealed[idSize+saltSize:]
+	data, err := with.cipher(salt, purpose).Open(nil, make([]byte, nonceSize), ciphertext, nil)
 	if err != nil {
 		return nil, ErrInvalid
 	}
@@ -199,7 +206,8 @@ func (k *Keys) add() key {
 }
 
 func (k *Keys) merge(data []byte) error {
-	changed, err := k.values.MergeIf(data, func(e crdt.Entry) bool { return !k.hasEnded(time.UnixMilli(int64(e.Version))) })
+	isCurrent := func(e crdt.Entry) bool { return !k.hasEnded(time.UnixMilli(int64(e.Version))) }
+	changed, err := k.values.MergeIf(data, isCurrent)
 	if len(changed) > 0 {
 		k.update()
 	}

@@ -37,7 +37,11 @@ type MapConfig struct {
 
 // NewMap returns a Map. The node's table of states opens and runs its file.
 func NewMap(cfg MapConfig) *Map {
-	m := &Map{State: New(cfg.File, mapReplica{cfg.Values, cfg.Merge}, cfg.Changed), values: cfg.Values, now: cfg.Now}
+	m := &Map{
+		State:  New(cfg.File, mapReplica{cfg.Values, cfg.Merge}, cfg.Changed),
+		values: cfg.Values,
+		now:    cfg.Now,
+	}
 	if cfg.PartRecords > 0 {
 		m.File = NewFile(Content{
 			Name:        cfg.File,

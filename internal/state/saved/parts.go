@@ -56,7 +56,13 @@ type parts struct {
 }
 
 func newParts(size int) *parts {
-	return &parts{size: size, keys: map[int][]string{}, partOf: map[string]int{}, dirty: map[int]bool{}, changed: map[string]struct{}{}}
+	return &parts{
+		size:    size,
+		keys:    map[int][]string{},
+		partOf:  map[string]int{},
+		dirty:   map[int]bool{},
+		changed: map[string]struct{}{},
+	}
 }
 
 // Changed reports that a record of Content.Records was written or dropped. The next Save writes its part.

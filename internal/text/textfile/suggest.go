@@ -16,7 +16,9 @@ func DidYouMean(word string, known map[string]struct{}) string {
 	best := ""
 	bestDistance := min(max(1, len(word)/3), len(word)-1) + 1
 	for k := range known {
-		if d := editDistance(word, strings.ToLower(k)); d < bestDistance || (d == bestDistance && best != "" && k < best) {
+		d := editDistance(word, strings.ToLower(k))
+		winsTie := d == bestDistance && best != "" && k < best
+		if d < bestDistance || winsTie {
 			best = k
 			bestDistance = d
 		}
@@ -44,7 +46,8 @@ func editDistance(a, b string) int {
 				cost = 0
 			}
 			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+cost)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
+			isTransposed := i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1]
+			if isTransposed {
 				row[j] = min(row[j], before[j-2]+1)
 			}
 		}

@@ -54,13 +54,14 @@ func (s *syntax) usual() *Error {
 	for n := 1; n <= min(s.at.Line, len(s.lines)); n++ {
 		line := strings.TrimSpace(s.line(n))
 		isJSON = isJSON || (!begun && strings.HasPrefix(line, "{"))
+		isComment := strings.HasPrefix(line, "//") || strings.HasPrefix(line, "/*")
 		switch {
 		case n == s.at.Line && strings.HasPrefix(strings.TrimLeft(s.line(n), " "), "\t"):
 			return &Error{n, 1, "expected spaces, got a tab: YAML is indented with spaces"}
 		case template.MatchString(s.line(n)), n == s.at.Line && template.MatchString(line):
 			return &Error{n, 1, "expected YAML, got a template: render it first, as helm template does"}
-		// Further down in YAML such a line may be part of a text.
-		case (isJSON || !begun) && (strings.HasPrefix(line, "//") || strings.HasPrefix(line, "/*")):
+			// Further down in YAML such a line may be part of a text.
+		case (isJSON || !begun) && isComment:
 			return &Error{n, 1, "expected a key, got a comment: comments begin with #"}
 		case n >= s.at.Line-1 && keyWithoutSpace.MatchString(line) && strings.Contains(s.Message, "mapping values"):
 			return &Error{n, 1, "expected a space after the colon of the key"}

@@ -56,7 +56,8 @@ func ParseDuration(text string) (time.Duration, error) {
 	}
 	hours, daysErr := time.ParseDuration(number + "h")
 	others, err := time.ParseDuration(rest)
-	if daysErr != nil || err != nil || !isDecimal(number) || others < 0 || hours > (math.MaxInt64-others)/24 {
+	isWellFormed := daysErr == nil && err == nil && isDecimal(number)
+	if !isWellFormed || others < 0 || hours > (math.MaxInt64-others)/24 {
 		return 0, errDuration
 	}
 	return 24*hours + others, nil
@@ -100,10 +101,13 @@ func (b *Bytes) UnmarshalText(text []byte) error {
 		return fmt.Errorf("expected a size with a whole unit, such as %s%siB", number, strings.ToUpper(unit))
 	}
 	factor, isUnit := map[string]int64{
-		"": 1, "b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40,
+		"": 1, "b": 1,
+		"kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,
+		"kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40,
 	}[unit]
 	size, isNumber := new(big.Rat).SetString(number)
-	if !isUnit || !isNumber || (factor == 1 && strings.Contains(number, ".")) { // 1.000 may mean a thousand
+	isAmbiguous := factor == 1 && strings.Contains(number, ".") // 1.000 may mean a thousand
+	if !isUnit || !isNumber || isAmbiguous {
 		return errSize
 	}
 	size.Mul(size, big.NewRat(factor, 1))

@@ -68,7 +68,8 @@ func (f *Found) addDirectory(root string) error {
 	var errs []error
 	// The separator makes WalkDir follow a root that is a symbolic link.
 	_ = filepath.WalkDir(root+string(filepath.Separator), func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() && isCertificateFile(entry.Name()) && !isCAFile(path) {
+		isFile := err == nil && !entry.IsDir()
+		if isFile && isCertificateFile(entry.Name()) && !isCAFile(path) {
 			err = f.addFile(path, "")
 		}
 		errs = append(errs, err)
@@ -97,7 +98,8 @@ func (f *Found) add(path string, pair tls.Certificate) error {
 	if err != nil {
 		return fmt.Errorf("%s: encode the key: %w", path, err)
 	}
-	f.Certificates = append(f.Certificates, api.CertificateWithKey{Chain: string(chain), Key: string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))})
+	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})
+	f.Certificates = append(f.Certificates, api.CertificateWithKey{Chain: string(chain), Key: string(keyPEM)})
 	return nil
 }
 

@@ -44,7 +44,8 @@ func (m *mesh) prepare(routes []byte) error {
 	if err := m.program.run("keygen", "--keyring", filepath.Join(m.dir, keyringName)); err != nil {
 		return err
 	}
-	return m.program.run("cert", "ca", "--for", certificateLifetime, "--out", filepath.Join(m.dir, caName), "--out-key", filepath.Join(m.dir, caKeyName))
+	return m.program.run("cert", "ca", "--for", certificateLifetime,
+		"--out", filepath.Join(m.dir, caName), "--out-key", filepath.Join(m.dir, caKeyName))
 }
 
 // start starts a node for each region, then the second ones. All but the first join it.
@@ -52,8 +53,10 @@ func (m *mesh) start(ctx context.Context, ready func(*node)) error {
 	for i := range nodesPerRegion {
 		for _, region := range regions() {
 			n := &node{name: fmt.Sprintf("%s-%d", region, i+1), region: region, dir: m.dir}
-			if err := m.program.run("cert", "node", n.name, "--for", certificateLifetime, "--ca", filepath.Join(m.dir, caName), "--ca-key", filepath.Join(m.dir, caKeyName),
-				"--out", n.path(".pem"), "--out-key", n.path("-key.pem")); err != nil {
+			err := m.program.run("cert", "node", n.name, "--for", certificateLifetime,
+				"--ca", filepath.Join(m.dir, caName), "--ca-key", filepath.Join(m.dir, caKeyName),
+				"--out", n.path(".pem"), "--out-key", n.path("-key.pem"))
+			if err != nil {
 				return err
 			}
 			if err := n.start(m.program, m.seed()); err != nil {

@@ -56,7 +56,8 @@ func (n *node) path(suffix string) string { return filepath.Join(n.dir, n.name+s
 func (n *node) start(p program, seed string) error {
 	args := []string{
 		"agent", "--node", n.name, "--region", n.region, "--profile", "local",
-		"--data-dir", n.path(""), "--ready-file", n.path(".ready"), "--routes", filepath.Join(n.dir, routesName), "--keyring", filepath.Join(n.dir, keyringName),
+		"--data-dir", n.path(""), "--ready-file", n.path(".ready"),
+		"--routes", filepath.Join(n.dir, routesName), "--keyring", filepath.Join(n.dir, keyringName),
 		"--http", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--bind", "127.0.0.1:0", "--rpc", "127.0.0.1:0",
 		"--mesh", "127.0.0.1:0", "--mesh-ca", filepath.Join(n.dir, caName), "--mesh-cert", n.path(".pem"), "--mesh-key", n.path("-key.pem"),
 		"--trusted-proxies", "127.0.0.1/32", "--log-format", "json", "--log-level", "warn", "--access-log", "off",

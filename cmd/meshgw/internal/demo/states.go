@@ -44,7 +44,8 @@ func stateTable(states []api.Status, traffic api.Traffic) string {
 	_, _ = fmt.Fprintln(t, "NODE\tREGION\tSTATE\tSEES\tROUTES\tREQUESTS/S\tERRORS/S\tP50")
 	for _, s := range states {
 		r := rates[s.Node.Name]
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%.0f\t%.0f\t%.1f ms\n", s.Node.Name, s.Node.Region, s.Node.State, s.Held("all", 0).Held, s.Routes.Version, r.RPS, r.Errors, r.P50)
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%.0f\t%.0f\t%.1f ms\n",
+			s.Node.Name, s.Node.Region, s.Node.State, s.Held("all", 0).Held, s.Routes.Version, r.RPS, r.Errors, r.P50)
 	}
 	_ = t.Flush() // to a string
 	return b.String()

@@ -49,8 +49,9 @@ func needsOrder(siblings []*descriptor) bool {
 func mayOverlap(a, b string) bool {
 	first := func(pattern string) string { return pattern[:strings.IndexByte(pattern, '*')] }
 	last := func(pattern string) string { return pattern[strings.LastIndexByte(pattern, '*')+1:] }
-	return (strings.HasPrefix(first(a), first(b)) || strings.HasPrefix(first(b), first(a))) &&
-		(strings.HasSuffix(last(a), last(b)) || strings.HasSuffix(last(b), last(a)))
+	startsMatch := strings.HasPrefix(first(a), first(b)) || strings.HasPrefix(first(b), first(a))
+	endsMatch := strings.HasSuffix(last(a), last(b)) || strings.HasSuffix(last(b), last(a))
+	return startsMatch && endsMatch
 }
 
 // capturedKey returns the key of a sibling whose entries the service also matches with the pattern d,

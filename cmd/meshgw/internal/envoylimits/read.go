@@ -204,7 +204,11 @@ func (r *reader) rateLimit(n *yaml.Node, ignored *[]string) *rateLimit {
 	if f == nil {
 		return nil
 	}
-	l := &rateLimit{name: r.text(f, "name"), unit: strings.ToLower(r.text(f, "unit")), hasRequests: f["requests_per_unit"] != nil}
+	l := &rateLimit{
+		name:        r.text(f, "name"),
+		unit:        strings.ToLower(r.text(f, "unit")),
+		hasRequests: f["requests_per_unit"] != nil,
+	}
 	l.requests = r.number(f, "requests_per_unit")
 	isUnit := unitLength(l.unit) > 0
 	switch unlimited := r.flag(f, "unlimited"); {
@@ -281,7 +285,8 @@ func (r *reader) number(f fields, key string) int64 {
 		value = float64(whole)
 		err = nil
 	}
-	if err != nil || value != math.Trunc(value) || value < 0 || value > math.MaxUint32 {
+	isWhole := err == nil && value == math.Trunc(value)
+	if !isWhole || value < 0 || value > math.MaxUint32 {
 		r.errorf(n, "%s: expected a whole number from 0 to %d, got %s", key, uint32(math.MaxUint32), describe(n))
 		return 0
 	}

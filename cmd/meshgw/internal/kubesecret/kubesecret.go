@@ -80,7 +80,8 @@ func (c *Cluster) Keep(ctx context.Context, name string, data map[string][]byte)
 	if status != http.StatusConflict {
 		return err == nil, err
 	}
-	_, err = c.send(ctx, http.MethodPatch, "/"+name, "application/merge-patch+json", map[string]any{"metadata": map[string]any{"annotations": annotations()}})
+	patch := map[string]any{"metadata": map[string]any{"annotations": annotations()}}
+	_, err = c.send(ctx, http.MethodPatch, "/"+name, "application/merge-patch+json", patch)
 	return false, err
 }
 

@@ -92,12 +92,14 @@ func (c *Cache) Validate(report check.Reporter) {
 		report("per", "expected at most %d elements, got %d", maxPer, len(c.Per))
 	}
 	for field, element := range report.Each("per", c.Per) {
-		switch kind, name, _ := strings.Cut(element, ":"); {
+		kind, name, _ := strings.Cut(element, ":")
+		hasValidLength := name != "" && len(name) <= check.MaxText
+		switch {
 		case element == PerTenant:
-		case kind == PerClaim && name != "" && len(name) <= check.MaxText && strings.TrimSpace(name) == name:
+		case kind == PerClaim && hasValidLength && strings.TrimSpace(name) == name:
 		case kind == PerHeader && name != "":
 			report.HeaderName(field, name)
-		case kind == PerCookie && name != "" && len(name) <= check.MaxText && !strings.ContainsAny(name, "=;, \t"):
+		case kind == PerCookie && hasValidLength && !strings.ContainsAny(name, "=;, \t"):
 		default:
 			report(field, "expected tenant, claim:NAME, header:NAME or cookie:NAME, got %q", element)
 		}

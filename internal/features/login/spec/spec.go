@@ -288,7 +288,10 @@ func validateClaims(report check.Reporter, require map[string][]string, anyone b
 	for _, claim := range sortedKeys(report, "require", require) {
 		if !isClaimName(claim) {
 			report("require", "expected the name of a claim, got %q", claim)
-		} else if allowed := require[claim]; report.Bounded("require."+claim, len(allowed)) && (len(allowed) == 0 || slices.Contains(allowed, "")) {
+			continue
+		}
+		allowed := require[claim]
+		if report.Bounded("require."+claim, len(allowed)) && (len(allowed) == 0 || slices.Contains(allowed, "")) {
 			report("require."+claim, "expected at least one value, and no empty value")
 		}
 	}

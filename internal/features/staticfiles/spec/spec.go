@@ -61,7 +61,8 @@ func (f *Files) Hides(name string) bool {
 	}
 	return !slices.ContainsFunc(f.AllowHidden, func(allowed string) bool {
 		rest, found := strings.CutPrefix(name, strings.Trim(allowed, "/"))
-		return found && (rest == "" || rest[0] == '/') && !hasHiddenName(rest)
+		isBelow := found && (rest == "" || rest[0] == '/')
+		return isBelow && !hasHiddenName(rest)
 	})
 }
 
@@ -111,7 +112,8 @@ func (f *Files) validateTry(report check.Reporter) {
 		return
 	}
 	for field, suffix := range report.Each("try", f.Try) {
-		if len(suffix) < 2 || (suffix[0] != '.' && suffix[0] != '/') || !f.isFilePath("/name"+suffix) || strings.ContainsAny(suffix, "$*") {
+		hasValidStart := len(suffix) >= 2 && (suffix[0] == '.' || suffix[0] == '/')
+		if !hasValidStart || !f.isFilePath("/name"+suffix) || strings.ContainsAny(suffix, "$*") {
 			report(field, "expected a suffix for the request's path, such as .html or /index.html, got %q", suffix)
 		}
 	}
@@ -138,7 +140,10 @@ func (f *Files) validateTypes(report check.Reporter) {
 
 func isMediaType(text string) bool {
 	mediaType, _, err := mime.ParseMediaType(text)
-	return err == nil && strings.Contains(mediaType, "/") && check.IsHeaderValue(text) && len(text) <= check.MaxText
+	return err == nil &&
+		strings.Contains(mediaType, "/") &&
+		check.IsHeaderValue(text) &&
+		len(text) <= check.MaxText
 }
 
 func (f *Files) isFilePath(text string) bool {
@@ -147,7 +152,10 @@ func (f *Files) isFilePath(text string) bool {
 
 // isCleanPath reports whether text is an absolute path in its shortest form, except for a final slash.
 func isCleanPath(text string) bool {
-	if !path.IsAbs(text) || len(text) > check.MaxText || strings.Contains(text, "//") || strings.ContainsFunc(text, unicode.IsControl) {
+	if !path.IsAbs(text) ||
+		len(text) > check.MaxText ||
+		strings.Contains(text, "//") ||
+		strings.ContainsFunc(text, unicode.IsControl) {
 		return false
 	}
 	return text == "/" || path.Clean(text) == strings.TrimSuffix(text, "/")
