@@ -74,7 +74,8 @@ func Diagnose(r Survey) api.Diagnosis {
 		c := &d.Checks[i]
 		c.OK = len(c.Findings) == 0
 		d.OK = d.OK && c.OK
-		c.Findings, c.Notes = limitFindings(c.Findings), limitFindings(c.Notes)
+		c.Findings = limitFindings(c.Findings)
+		c.Notes = limitFindings(c.Notes)
 	}
 	return d
 }

@@ -238,7 +238,8 @@ func (r Survey) partition(lost groups[string]) (all []api.Finding, explained map
 			for _, name := range lost.keys {
 				since := lost.since[name]
 				if in[name] == region {
-					explained[name], found.Nodes = true, append(found.Nodes, name)
+					explained[name] = true
+					found.Nodes = append(found.Nodes, name)
 					if found.Since.IsZero() || since.Before(found.Since) {
 						found.Since = since
 					}
@@ -422,7 +423,8 @@ func (r Survey) clocks() (all []api.Finding) {
 			continue
 		}
 		all = append(all, wrongClock(a.Node, off, "that of "+r.Node))
-		wrong, offs = append(wrong, a.Node), append(offs, off)
+		wrong = append(wrong, a.Node)
+		offs = append(offs, off)
 	}
 	mostAreWrong := len(wrong) > 1 && 2*len(wrong) > len(r.Answers)
 	if mostAreWrong && (slices.Min(offs) > 0) == (slices.Max(offs) > 0) { // all are off in the same direction

@@ -54,7 +54,8 @@ func Remember(past []Past, d api.Diagnosis) []Past {
 			what, _, _ := strings.Cut(f.What, lastOne)
 			i := slices.IndexFunc(past, func(p Past) bool { return p.cause() == cause(c.Name, what) })
 			if i < 0 {
-				i, past = len(past), append(past, Past{Check: c.Name, What: what, Since: last, Last: last, Times: 1})
+				i = len(past)
+				past = append(past, Past{Check: c.Name, What: what, Since: last, Last: last, Times: 1})
 				if !f.Since.IsZero() {
 					past[i].Since = f.Since
 				}

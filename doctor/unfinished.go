@@ -267,7 +267,8 @@ func (r Survey) unreachedSeeds() (all []api.Finding) {
 // keyMismatches reports nodes that are separated by their gossip keys or certificates, and the members that
 // failed only because of that. It cannot know which side has the right one.
 func (r Survey) keyMismatches() (all []api.Finding, members map[string]bool) {
-	names, members := map[string]string{}, map[string]bool{} // names by IP address; empty if several members have it
+	names := map[string]string{} // by IP address; empty if several members have the address
+	members = map[string]bool{}
 	for _, a := range r.Answers {
 		for _, m := range a.Members {
 			if name, known := names[m.Host]; known && name != m.Name {

@@ -76,7 +76,8 @@ func (r Survey) collectUpstreams() *upstreamReports {
 	for _, a := range r.Answers {
 		all.regions[a.Node] = a.Region
 		for _, u := range a.Upstreams {
-			all.names[u.Name], all.tcp[u.Name] = true, all.tcp[u.Name] || u.TCP
+			all.names[u.Name] = true
+			all.tcp[u.Name] = all.tcp[u.Name] || u.TCP
 			all.failing[u.Name] = all.failing[u.Name] || len(u.Failing) > 0
 			for region, n := range u.Total {
 				at := place{u.Name, region}
@@ -310,7 +311,8 @@ func (r Survey) withoutChecks() []api.Finding {
 	for _, a := range r.Answers {
 		for _, u := range a.Upstreams {
 			if u.Unchecked {
-				names[u.Name], nodes = true, append(nodes, a.Node)
+				names[u.Name] = true
+				nodes = append(nodes, a.Node)
 			}
 		}
 	}

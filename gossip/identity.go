@@ -60,7 +60,8 @@ func (j *joiner) serveIdentity(request []byte, from net.Addr) ([]byte, error) {
 	answer := wire.IdentityAnswer{Identity: j.identity(), AliveAt: aliveAt}
 	ip, _, err := net.SplitHostPort(from.String())
 	if err == nil && caller.Advertised != "" && caller.RunID != j.runID {
-		answer.CalledFrom, answer.Reached = ip, j.callerChecks.record(caller, ip, time.Now())
+		answer.CalledFrom = ip
+		answer.Reached = j.callerChecks.record(caller, ip, time.Now())
 	}
 	return answer.Encode(), nil
 }

@@ -180,7 +180,8 @@ func (u *keyUsage) add(key []byte) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if !bytes.Equal(u.key, key) {
-		u.key, u.name = bytes.Clone(key), Fingerprint(key)
+		u.key = bytes.Clone(key)
+		u.name = Fingerprint(key)
 	}
 	u.counts[u.name]++
 }

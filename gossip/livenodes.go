@@ -42,7 +42,8 @@ func (l *liveNodes) NotifyLeave(n *memberlist.Node) {
 // keep stores a copy of n, because memberlist goes on changing it.
 func (l *liveNodes) keep(n *memberlist.Node) {
 	own := *n
-	own.Addr, own.Meta = slices.Clone(n.Addr), bytes.Clone(n.Meta)
+	own.Addr = slices.Clone(n.Addr)
+	own.Meta = bytes.Clone(n.Meta)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.nodes == nil {

@@ -82,7 +82,8 @@ func certNodeCommand() *cobra.Command {
 		if err := config.CheckNodeName(name); err != nil {
 			return fmt.Errorf("%w: node name %w", errUsage, err)
 		}
-		*out, *outKey = cmp.Or(*out, name+".pem"), cmp.Or(*outKey, name+"-key.pem")
+		*out = cmp.Or(*out, name+".pem")
+		*outKey = cmp.Or(*outKey, name+"-key.pem")
 		issuer, err := pemfile.Pair(*ca, *caKey, os.ReadFile)
 		if err != nil {
 			return fmt.Errorf("read CA: %w", err)

@@ -110,7 +110,8 @@ func addSetupFlags(cmd *cobra.Command, more ...string) func() setup.Options {
 		"bind": ":7946", "data-dir": "/var/lib/meshgw with systemd, otherwise meshgw-data beside the settings file", "keyring": "a new key", "mesh": ":7443",
 	}
 	if cmd.Name() == "join" {
-		defaults["region"], defaults["profile"] = "the region of the token, or of the inviting node", "the profile of the inviting node"
+		defaults["region"] = "the region of the token, or of the inviting node"
+		defaults["profile"] = "the profile of the inviting node"
 	}
 	given := map[string][]string{}
 	var offered []config.Setting

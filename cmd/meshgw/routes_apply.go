@@ -186,7 +186,9 @@ func (c *applyFlags) connect() (*api.Client, error) {
 
 func (c *applyFlags) run(cmd *cobra.Command, client *api.Client, apply change) error {
 	o := c.options
-	o.Wait, o.Timeout = "", 0 // waitForNodes waits instead, to show the progress
+	// waitForNodes waits instead, to show the progress.
+	o.Wait = ""
+	o.Timeout = 0
 	shown, err := warnFirst(cmd, client, apply, o)
 	if err != nil {
 		return err

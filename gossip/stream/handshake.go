@@ -82,7 +82,8 @@ func (s *Stream) startTLS(ctx context.Context, c *tls.Conn) error {
 		}
 		return fmt.Errorf("TLS handshake: %w", err)
 	}
-	s.conn, s.in = c, bufio.NewReader(c)
+	s.conn = c
+	s.in = bufio.NewReader(c)
 	return nil
 }
 

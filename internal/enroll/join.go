@@ -264,7 +264,8 @@ func (n *Node) admit(a applicant) (*Grant, error) {
 		if err := s.admit(n.identity, a, taken, n.now()); err != nil {
 			return err
 		}
-		g.State, g.Region = *s, s.Invitations[Token{text: a.Token}.ID()].Region
+		g.State = *s
+		g.Region = s.Invitations[Token{text: a.Token}.ID()].Region
 		g.State.Invitations = nil
 		return n.addSettings(g)
 	})
@@ -321,7 +322,8 @@ func seeds(members []gossip.Member) (addresses []string) {
 	seen := map[string]bool{}
 	for _, m := range members {
 		if m.Node && !seen[m.Region] && len(addresses) < maxSeeds {
-			seen[m.Region], addresses = true, append(addresses, m.Addr)
+			seen[m.Region] = true
+			addresses = append(addresses, m.Addr)
 		}
 	}
 	return addresses

@@ -107,7 +107,8 @@ func (all pins) merge(others pins, generation uint64) pins {
 	for signers := slices.Collect(maps.Keys(all)); len(signers) > 0; signers = signers[1:] {
 		for _, key := range bySigner[signers[0]] {
 			if len(next) < 2*maxPins && others[key].proof.verify(forPin, next[signers[0]], new(pin)) == nil {
-				next[key], signers = others[key], append(signers, key)
+				next[key] = others[key]
+				signers = append(signers, key)
 			}
 		}
 	}

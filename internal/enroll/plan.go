@@ -68,7 +68,8 @@ var errUnknownNode = errors.New("the mesh has no such node; 'meshgw members' lis
 
 // planRevocation decides which nodes get the new keys. It fails if a member could not take part.
 func (s *state) planRevocation(revoked, self string, members []gossip.Member) (plan, error) {
-	p, current := plan{remaining: pins{}}, s.Pins.current()
+	p := plan{remaining: pins{}}
+	current := s.Pins.current()
 	isMember := slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Name == revoked })
 	switch {
 	case revoked == self:

@@ -164,7 +164,8 @@ func (n *Node) changeKeyring(change func(keys [][]byte) [][]byte) error {
 		return fmt.Errorf("write the keyring: %w", err)
 	}
 	if dir, err := os.Open(filepath.Dir(path)); err == nil { // the rename has to be on disk before any file needs the key
-		_, _ = dir.Sync(), dir.Close()
+		_ = dir.Sync()
+		_ = dir.Close()
 	}
 	return n.parts.Mesh.ReloadKeys()
 }

@@ -68,7 +68,8 @@ func (t *Table) Apply(ctx context.Context, spec *routetable.Spec, refused map[st
 		if t.refused, err = t.write(ctx, *spec, inMesh); err != nil {
 			return fmt.Errorf("write the route table: %w", err)
 		}
-		t.applied, t.isInDoubt = spec, len(t.refused) > 0 && !maps.Equal(t.refused, before)
+		t.applied = spec
+		t.isInDoubt = len(t.refused) > 0 && !maps.Equal(t.refused, before)
 	}
 	maps.Copy(refused, t.refused)
 	return nil

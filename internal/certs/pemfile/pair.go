@@ -99,7 +99,8 @@ func sortChain(chain []*x509.Certificate, key publicKey) []*x509.Certificate {
 	out := make([]*x509.Certificate, 0, len(chain))
 	for next >= 0 {
 		last := rest[next]
-		out, rest = append(out, last), slices.Delete(rest, next, next+1)
+		out = append(out, last)
+		rest = slices.Delete(rest, next, next+1)
 		next = slices.IndexFunc(rest, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, last.RawIssuer) })
 	}
 	return append(out, rest...)

@@ -68,7 +68,10 @@ func (s *settings) find(key string, create bool) (mapping *yaml.Node, index int)
 			if !create {
 				return nil, 0
 			}
-			mapping.Kind, mapping.Tag, mapping.Value = yaml.MappingNode, "", "" // the section may have been empty
+			// The section may have been empty.
+			mapping.Kind = yaml.MappingNode
+			mapping.Tag = ""
+			mapping.Value = ""
 			mapping.Content = append(mapping.Content, text(name), &yaml.Node{})
 		}
 		next = mapping.Content[index]
@@ -106,7 +109,8 @@ func (s *settings) set(setting config.Setting, values []string) {
 		return
 	}
 	s.edited = append(s.edited, setting.Key)
-	value.LineComment, mapping.Content[i] = mapping.Content[i].LineComment, value
+	value.LineComment = mapping.Content[i].LineComment
+	mapping.Content[i] = value
 }
 
 func valuesOf(n *yaml.Node) []string {

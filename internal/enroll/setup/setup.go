@@ -344,7 +344,8 @@ func (m *machine) check() (config.Config, error) {
 		}
 	}
 	cfg, err := m.settings.load(flags, m.dataDir)
-	m.Node, m.Region = cfg.Node.Name, cfg.Node.Region
+	m.Node = cfg.Node.Name
+	m.Region = cfg.Node.Region
 	cfg.Gossip.KeyringFile = m.inDataDir(keyringFile)
 	return cfg, err
 }

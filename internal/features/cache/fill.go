@@ -118,7 +118,8 @@ func (f *fill) grow(size int64) bool {
 	if !f.fetch.route.cache.store.reserve(size - f.reserved) {
 		return false
 	}
-	f.reserved, f.entry.body = size, slices.Grow(f.entry.body, int(size)-len(f.entry.body))
+	f.reserved = size
+	f.entry.body = slices.Grow(f.entry.body, int(size)-len(f.entry.body))
 	return true
 }
 

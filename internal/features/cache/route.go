@@ -145,7 +145,8 @@ func (l *lookup) find(x *exchange.Exchange) {
 	variant := x.Scratch.Small[:0]
 	for _, e := range l.resource.variants {
 		if !slices.Equal(vary, e.policy.Vary) {
-			vary, variant = e.policy.Vary, l.route.appendVariant(variant[:0], x, e.policy.Vary)
+			vary = e.policy.Vary
+			variant = l.route.appendVariant(variant[:0], x, e.policy.Vary)
 		}
 		if e.policy.Admits(l.privacy) && e.isVariant(variant) {
 			l.entry = e

@@ -22,7 +22,8 @@ func Vary(all []Response) string {
 				return "*"
 			}
 			if key := strings.ToLower(name); !seen[key] {
-				seen[key], names = true, append(names, name)
+				seen[key] = true
+				names = append(names, name)
 			}
 		}
 	}

@@ -57,7 +57,8 @@ func (r *Response) read(parent, x *exchange.Exchange, from *exchange.Response) e
 // fail replaces the response by an error, which it returns.
 func (r *Response) fail(x *exchange.Exchange, detail string) error {
 	e := problem.Error{Code: problem.UpstreamReset, Detail: detail}
-	x.Result.Problem, x.Result.Status = &e, e.StatusCode()
+	x.Result.Problem = &e
+	x.Result.Status = e.StatusCode()
 	r.Status = e.StatusCode()
 	r.ContentType = []byte("application/problem+json")
 	r.Header.Set("Cache-Control", "no-store")

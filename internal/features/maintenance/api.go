@@ -55,7 +55,8 @@ func (a *adminAPI) on(r *http.Request, caller string, decode func(any) error) (a
 	if err != nil {
 		return nil, err
 	}
-	rec.By, rec.Since = caller, a.node.Now().UTC()
+	rec.By = caller
+	rec.Since = a.node.Now().UTC()
 	if earlier := a.store.index.Load().entries[keyOf(host)]; earlier != nil {
 		rec.Since = earlier.shown.Since
 	}

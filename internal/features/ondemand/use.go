@@ -72,7 +72,8 @@ func (s *Starter) askUse(ctx context.Context, q useQuestion) (all []use, complet
 	if err != nil {
 		return nil, false
 	}
-	answers, complete := s.cfg.CallAll(ctx, UseService, request), true
+	answers := s.cfg.CallAll(ctx, UseService, request)
+	complete = true
 	for _, n := range s.cfg.Nodes() {
 		var u use
 		if data, ok := answers[n.Name]; ok && json.Unmarshal(data, &u) == nil {

@@ -60,7 +60,8 @@ func Evaluate(status int, fields []message.Field, s Settings, requested, receive
 	if p.Vary, storable = varyOf(fields); !storable {
 		return p, false
 	}
-	p.received, p.initialAge = received, initialAge(fields, requested, received)
+	p.received = received
+	p.initialAge = initialAge(fields, requested, received)
 	lifetime, explicit := explicitLifetime(&d, fields, received)
 	switch {
 	case !explicit && !d.Public && !isCacheableByDefault(status):

@@ -178,7 +178,9 @@ func (m *Map) PrepareWrite(now time.Time, key string, v Value, again bool) (chan
 		return nil, ErrFull
 	}
 	if v.Source == "" {
-		v.Source, v.WrittenAt = old.Source, old.WrittenAt // otherwise the program could never write its value again
+		// Keep the source, because otherwise the program could never write its value again.
+		v.Source = old.Source
+		v.WrittenAt = old.WrittenAt
 	} else {
 		v.WrittenAt = now
 	}

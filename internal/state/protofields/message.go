@@ -92,7 +92,8 @@ func (m Message) Set(f Field, most int) error {
 		typ = protowire.BytesType
 		*v = f.Bytes
 	case *float64:
-		typ, largest = protowire.Fixed32Type, uint64(math.Float32bits(math.MaxFloat32)) // larger are negative, infinite or no number
+		typ = protowire.Fixed32Type
+		largest = uint64(math.Float32bits(math.MaxFloat32)) // larger bit patterns are negative, infinite or NaN
 		*v = float64(math.Float32frombits(uint32(f.Number)))
 	case *bool:
 		*v = f.Number == 1

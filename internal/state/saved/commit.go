@@ -88,7 +88,8 @@ func (f *File) takeBatch() (batch []*commit) {
 		if keys[c.key] {
 			f.queue = append(f.queue, c)
 		} else {
-			keys[c.key], batch = true, append(batch, c)
+			keys[c.key] = true
+			batch = append(batch, c)
 		}
 	}
 	return batch
@@ -101,7 +102,8 @@ func (f *File) commitAll(batch []*commit) {
 	for _, c := range batch {
 		c.done = true
 		if c.change, c.err = c.prepare(); c.err == nil {
-			accepted, changes = append(accepted, c), append(changes, c.change...)
+			accepted = append(accepted, c)
+			changes = append(changes, c.change...)
 		}
 	}
 	// A request that changes nothing is acknowledged too, so after a failure its value has to be written first.

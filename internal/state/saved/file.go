@@ -124,7 +124,8 @@ func (f *File) IsOpen() bool { return f.node.Dir != nil }
 func (f *File) Open(node Node) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.node, f.empty = node, f.digest()
+	f.node = node
+	f.empty = f.digest()
 	if f.parts != nil {
 		f.openParts()
 		f.unlock()

@@ -134,7 +134,8 @@ var blockHeader = regexp.MustCompile(`^[|>][-+0-9]*[\s\p{Zs}\p{Cf}]*(#.*)?$`)
 // false if the block scalar has ended.
 func (s *spaceCleaner) blockText(line []byte) bool {
 	plain := len(line) - len(bytes.TrimLeft(line, " "))
-	width, rest := 0, line // of the indentation, unusual spaces included
+	width := 0 // the width of the indentation, including unusual spaces
+	rest := line
 	for len(rest) > 0 {
 		if plain < s.indent || plain <= s.block { // the plain spaces are not the whole indentation
 			rest = skipZeroWidth(rest)

@@ -232,7 +232,8 @@ func (t *tally) add(o outcome, took time.Duration, reason string) {
 	case errored:
 		one.errored = 1
 	case failed:
-		one.failed, one.reason = 1, fmt.Sprintf("%s, after %s", reason, millis(took))
+		one.failed = 1
+		one.reason = fmt.Sprintf("%s, after %s", reason, millis(took))
 	}
 	t.plus(one)
 }

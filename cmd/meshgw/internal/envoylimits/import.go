@@ -108,7 +108,10 @@ func (c *converter) note(object, format string, args ...any) {
 }
 
 func (c *converter) addDomain(d *document) {
-	c.domain, c.ordered, c.order, c.named = d.domain, needsOrder(d.descriptors), 0, map[string][]string{}
+	c.domain = d.domain
+	c.ordered = needsOrder(d.descriptors)
+	c.order = 0
+	c.named = map[string][]string{}
 	for _, text := range d.ignored {
 		c.note(fmt.Sprintf("domain %q", d.domain), "%s", text)
 	}
@@ -151,14 +154,16 @@ func entriesOf(path []*descriptor) (entries []string) {
 
 // addLimit converts the last descriptor of path. It returns the limit as the object of a note.
 func (c *converter) addLimit(path []*descriptor) (object string) {
-	d, selected := path[len(path)-1], &routetable.Descriptor{Domain: c.domain, Entries: entriesOf(path)}
+	d := path[len(path)-1]
+	selected := &routetable.Descriptor{Domain: c.domain, Entries: entriesOf(path)}
 	source := cmp.Or(d.limit, &rateLimit{})
 	l := routetable.Limit{
 		Name:       c.names.Take(cmp.Or(source.name, c.domain+"."+strings.Join(selected.Entries, "."))),
 		Shadow:     d.shadowMode && source.unit != "",
 		Descriptor: selected,
 	}
-	object, selected.Replaces = "limit/"+l.Name, source.replaces // addDomain translates the names
+	object = "limit/" + l.Name
+	selected.Replaces = source.replaces // addDomain translates the names
 	if source.name != "" {
 		c.named[source.name] = append(c.named[source.name], l.Name)
 		if l.Name != source.name {
@@ -179,7 +184,9 @@ func (c *converter) addLimit(path []*descriptor) (object string) {
 
 // setRate gives l a bucket that holds the requests of one unit.
 func (c *converter) setRate(l *routetable.Limit, source *rateLimit) {
-	object, n, unit := "limit/"+l.Name, source.requests, unitLength(source.unit)
+	object := "limit/" + l.Name
+	n := source.requests
+	unit := unitLength(source.unit)
 	l.Rate = &routetable.Rate{N: n, Per: min(unit, day)}
 	switch {
 	case !source.hasRequests:

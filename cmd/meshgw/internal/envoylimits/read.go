@@ -86,7 +86,8 @@ func read(file []byte) (*document, error) {
 	)
 	if len(root.Content) > 0 {
 		fields := r.fields(root.Content[0], "the file", fileKeys, &d.ignored)
-		d.domain, d.descriptors = r.text(fields, "domain"), r.descriptorList(fields, 0)
+		d.domain = r.text(fields, "domain")
+		d.descriptors = r.descriptorList(fields, 0)
 	}
 	switch {
 	case len(r.problems) > 0:
@@ -181,9 +182,14 @@ func (r *reader) descriptor(n *yaml.Node, depth int) *descriptor {
 	if f == nil {
 		return d
 	}
-	d.key, d.value, d.metadata = r.text(f, "key"), r.text(f, "value"), f["metadata"] != nil
-	d.shadowMode, d.quotaMode, d.shareThreshold = r.flag(f, "shadow_mode"), r.flag(f, "quota_mode"), r.flag(f, "share_threshold")
-	d.detailedMetric, d.valueToMetric = r.flag(f, "detailed_metric"), r.flag(f, "value_to_metric")
+	d.key = r.text(f, "key")
+	d.value = r.text(f, "value")
+	d.metadata = f["metadata"] != nil
+	d.shadowMode = r.flag(f, "shadow_mode")
+	d.quotaMode = r.flag(f, "quota_mode")
+	d.shareThreshold = r.flag(f, "share_threshold")
+	d.detailedMetric = r.flag(f, "detailed_metric")
+	d.valueToMetric = r.flag(f, "value_to_metric")
 	switch {
 	case d.key == "":
 		r.errorf(n, "the descriptor has no key")
