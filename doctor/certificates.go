@@ -19,7 +19,7 @@ const expiryNotice = 14 * 24 * time.Hour
 func (c Certificate) ReplaceBy() time.Time {
 	life := c.Until.Sub(c.From)
 	if !c.Renew.IsZero() {
-		return c.Renew.Add(life / 20) // which leaves time for a few tries
+		return c.Renew.Add(life / 20) // the delay leaves time for a few tries
 	}
 	return c.Until.Add(-min(expiryNotice, life/5))
 }

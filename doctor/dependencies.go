@@ -13,8 +13,8 @@ const KindEndpointSet = "endpoint set"
 // EmptyRegion is a region without nodes, with the objects that refer to it in the same way.
 type EmptyRegion struct {
 	Region  string `json:"region"`
-	Kind    string `json:"kind"` // of the objects
-	Name    string `json:"name"` // of the first object
+	Kind    string `json:"kind"` // the kind of the objects
+	Name    string `json:"name"` // the name of the first object
 	Objects int    `json:"objects"`
 	Reason  string `json:"reason"` // says what does not work, and which regions have nodes
 }

@@ -13,7 +13,7 @@ import (
 // Survey has the reports of all nodes, as one node collected them. It has many methods: one for
 // each check and what it needs.
 type Survey struct {
-	Node    string    // that collected the reports
+	Node    string    // the node that collected the reports
 	Now     time.Time // by the clock of Node
 	Answers []NodeReport
 	Silent  []Unreachable

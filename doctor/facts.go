@@ -21,14 +21,15 @@ type Facts struct {
 
 	// For the check "routes".
 	Routes api.RoutesStatus `json:"routes"`
-	Drift  api.Drift        `json:"drift"` // of all nodes, as this node sees them
+	Drift  api.Drift        `json:"drift"` // the drift of all nodes, as this node sees it
 
 	Sources      []api.Source  `json:"sources,omitempty"`
 	EmptyRegions []EmptyRegion `json:"empty_regions,omitempty"`
 
 	Maintenance []string `json:"maintenance,omitempty"` // the hosts in maintenance mode
 
-	TenantClashes []string `json:"tenant_clashes,omitempty"` // how tenants of the route table conflict with stored tenants
+	// TenantClashes describes how tenants of the route table conflict with stored tenants.
+	TenantClashes []string `json:"tenant_clashes,omitempty"`
 
 	// For the check "upstreams".
 	Upstreams []Upstream `json:"upstreams"`
@@ -36,9 +37,10 @@ type Facts struct {
 	// For the check "members".
 	Members  []Member `json:"members"` // without the node itself
 	Isolated bool     `json:"isolated"`
-	RPC      string   `json:"rpc,omitempty"` // where the node serves Serf RPC; empty = nowhere, or of an older release
-	Strays   []Stray  `json:"strays,omitempty"`
-	DNS      *DNS     `json:"dns,omitempty"` // nil if the node has no DNS settings
+	// RPC is where the node serves Serf RPC. It is empty if the node does not serve it, or runs an older release.
+	RPC    string  `json:"rpc,omitempty"`
+	Strays []Stray `json:"strays,omitempty"`
+	DNS    *DNS    `json:"dns,omitempty"` // nil if the node has no DNS settings
 
 	// For the check "load".
 	Uses     []Use `json:"uses"`
@@ -87,8 +89,8 @@ type Upstream struct {
 
 	Failing []api.RegionShare `json:"failing,omitempty"` // the regions that fail their requests
 
-	Unchecked bool `json:"unchecked,omitempty"` // it has several endpoints and no health check
-	TCP       bool `json:"tcp,omitempty"`       // it gets connections instead of requests
+	Unchecked bool `json:"unchecked,omitempty"` // the upstream has several endpoints and no health check
+	TCP       bool `json:"tcp,omitempty"`       // the upstream gets connections instead of requests
 
 	ReuseFailsSince time.Time `json:"reuse_fails_since,omitzero"` // zero unless its endpoints close reused connections without notice
 }
@@ -101,8 +103,8 @@ type Member struct {
 	Status    string    `json:"status"`
 	Since     time.Time `json:"since,omitzero"`      // when it failed
 	Successor string    `json:"successor,omitempty"` // live node at the address of a failed one, which may be the same machine with a new name
-	Reached   bool      `json:"reached"`             // it responds to packets; only for live members
-	Heard     float64   `json:"heard"`               // seconds since its last packet; negative = unknown
+	Reached   bool      `json:"reached"`             // the member responds to packets; set only for live members
+	Heard     float64   `json:"heard"`               // seconds since its last packet, or negative if unknown
 
 	Refuses bool `json:"refuses,omitempty"` // its machine answers, but refuses connections to the gossip port
 }
@@ -125,7 +127,7 @@ const (
 	Requests        = "requests"      // requests in flight
 	UpstreamPending = "pending"       // requests that wait for a connection to the upstream Of
 	UpstreamBusy    = "in_flight"     // requests to the endpoint Of, against max_connections
-	LimitUsers      = "limit_users"   // whose use of limits per hour and day is remembered
+	LimitUsers      = "limit_users"   // users whose use of hourly and daily limits is remembered
 	LimitTraffic    = "limit_traffic" // bytes a second of the limiter's messages; reported if they ran out within Recent
 	LimitKeys       = "limit_keys"    // keys that the limiter tracks; reported if there was no room within Recent
 )
@@ -147,11 +149,11 @@ type Failure struct {
 	TCP       bool      `json:"tcp,omitempty"`      // connections of a TCP route have failed, and not requests
 	Count     int       `json:"count"`
 	Last      time.Time `json:"last"`
-	RequestID string    `json:"request_id"` // of the latest one
+	RequestID string    `json:"request_id"` // the ID of the latest request
 
 	Attempted  int    `json:"attempted,omitempty"`   // the requests whose last attempt went to an endpoint
 	Endpoint   string `json:"endpoint,omitempty"`    // the endpoint that got most of those attempts
-	AtEndpoint int    `json:"at_endpoint,omitempty"` // how many it got
+	AtEndpoint int    `json:"at_endpoint,omitempty"` // the number of attempts that Endpoint got
 }
 
 // ByACME is the Certificate.Use of those that nodes order themselves, for HTTPS.
@@ -170,14 +172,15 @@ type Certificate struct {
 	Fingerprint string    `json:"fingerprint"`
 	From        time.Time `json:"from"`
 	Until       time.Time `json:"until"`
-	Renew       time.Time `json:"renew,omitzero"` // when nodes renew it themselves; zero = they don't
+	Renew       time.Time `json:"renew,omitzero"` // when nodes renew it themselves, or zero if they don't
 }
 
 // Traffic compares the current traffic of a route on one node with its baseline.
 type Traffic struct {
-	Route       string        `json:"route"`
-	Age         time.Duration `json:"age"`            // length of the baseline
-	Busy        time.Duration `json:"busy,omitempty"` // how long the baseline had requests: see telemetry.History; 0 = unknown
+	Route string        `json:"route"`
+	Age   time.Duration `json:"age"` // length of the baseline
+	// Busy is how long the baseline had requests, or zero if that is unknown. See telemetry.History.
+	Busy        time.Duration `json:"busy,omitempty"`
 	Rate        float64       `json:"rate"`
 	UsualRate   float64       `json:"usual_rate"`
 	Errors      float64       `json:"errors"` // share of the requests

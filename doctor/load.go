@@ -14,7 +14,7 @@ func threshold(what string) float64 {
 	case CPU:
 		return 0.8 // default of --shed-cpu, where nodes begin to reject requests
 	case MemoryBudget:
-		return 0.5 // where a node begins to do without compression and mirrors
+		return 0.5 // from this share on, a node begins to do without compression and mirrors
 	case UpstreamPending:
 		return 0.5 // the queue should be empty
 	case UpstreamBusy, LimitUsers:

@@ -151,7 +151,7 @@ func (r Survey) successor(failed string) string {
 
 // clockHint adds another possible cause of an "expired" certificate.
 func (s Unreachable) clockHint() string {
-	if strings.Contains(s.Reason, "expired") { // also the text for certificates that are not valid yet
+	if strings.Contains(s.Reason, "expired") { // a certificate that is not valid yet gives this text too
 		return " (or a clock is wrong)"
 	}
 	return ""

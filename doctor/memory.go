@@ -28,10 +28,10 @@ const LookEvery = 10 * time.Second
 
 const (
 	rememberFor = 24 * time.Hour
-	maxPast     = 50               // of one node
+	maxPast     = 50               // findings that one node remembers
 	maxRecalled = 5                // past findings that one check shows
-	apart       = time.Minute      // what happens again after this time has begun anew
-	lasting     = 30 * time.Second // what is over sooner is normal, for example while nodes restart
+	apart       = time.Minute      // a finding that returns after this time counts as a new occurrence
+	lasting     = 30 * time.Second // a finding that ends sooner is normal, for example while nodes restart
 )
 
 // Remember adds the findings of d, a diagnosis of one node by itself, to what the node remembers. It drops
@@ -41,7 +41,8 @@ func Remember(past []Past, d api.Diagnosis) []Past {
 	for _, c := range d.Checks {
 		found := c.Findings
 		if c.Name == api.CheckErrors {
-			found = slices.Concat(found, c.Notes) // what explains them now may be gone when they are looked at
+			// The notes that explain the errors now may be gone by the time a user looks.
+			found = slices.Concat(found, c.Notes)
 		}
 		for _, f := range found {
 			if c.Name == api.CheckErrors && (strings.Contains(f.What, trialText) || strings.Contains(f.What, fewText)) {
@@ -66,7 +67,7 @@ func Remember(past []Past, d api.Diagnosis) []Past {
 			}
 			p.Nodes = f.Nodes
 			p.ByShare = c.Name == api.CheckErrors
-			if amount(what) >= amount(p.What) { // the worst of it
+			if amount(what) >= amount(p.What) { // keep the worst description
 				p.What = what
 			}
 			p.Last = last

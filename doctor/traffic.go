@@ -13,10 +13,11 @@ import (
 )
 
 const (
-	minBusy       = 50 * time.Second // how long a route had requests before its traffic is compared; takes about a minute
-	maxBusy       = 5 * time.Minute  // of Traffic.Busy
-	windowSeconds = 4                // seconds that a rate covers; see telemetry.History
-	sigmas        = 6                // standard deviations that are not explained by chance
+	// minBusy is how long a route must have had requests before its traffic is compared. That takes about a minute.
+	minBusy       = 50 * time.Second
+	maxBusy       = 5 * time.Minute // the largest value of Traffic.Busy
+	windowSeconds = 4               // seconds that a rate covers; see telemetry.History
+	sigmas        = 6               // standard deviations that are not explained by chance
 )
 
 // routeVolume has the requests of one route on all nodes: those of the last window, and the
@@ -126,6 +127,7 @@ func busyShare(t Traffic) float64 {
 	if t.Busy == 0 || t.Age == 0 {
 		return 1
 	}
-	counted := float64(maxBusy) * (1 - math.Exp(-float64(t.Age)/float64(maxBusy))) // as the slots of Busy are
+	// The age is weighted in the same way as the slots of Busy.
+	counted := float64(maxBusy) * (1 - math.Exp(-float64(t.Age)/float64(maxBusy)))
 	return min(1, float64(t.Busy)/counted)
 }

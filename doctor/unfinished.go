@@ -13,14 +13,16 @@ import (
 // Unfinished has operations that were started and never completed, and problems that only
 // show in a failure.
 type Unfinished struct {
-	DrainedSince time.Time      `json:"drained_since,omitzero"`
-	DrainedBy    string         `json:"drained_by,omitempty"`
-	DrainKept    bool           `json:"drain_kept,omitempty"`    // the drain outlasts restarts
-	Frozen       *FrozenDisk    `json:"frozen,omitempty"`        // nil if the disk responds
-	Unsaved      *Unsaved       `json:"unsaved,omitempty"`       // nil = all is on disk
-	Unread       []string       `json:"unread,omitempty"`        // errors of the last reload
-	RestartFor   []string       `json:"restart_for,omitempty"`   // keys of settings whose new values wait for a restart
-	Restart      string         `json:"restart,omitempty"`       // the command that restarts the node, or only ends it: kill PID; empty = systemd runs it
+	DrainedSince time.Time   `json:"drained_since,omitzero"`
+	DrainedBy    string      `json:"drained_by,omitempty"`
+	DrainKept    bool        `json:"drain_kept,omitempty"`  // the drain outlasts restarts
+	Frozen       *FrozenDisk `json:"frozen,omitempty"`      // nil if the disk responds
+	Unsaved      *Unsaved    `json:"unsaved,omitempty"`     // nil if everything is on disk
+	Unread       []string    `json:"unread,omitempty"`      // errors of the last reload
+	RestartFor   []string    `json:"restart_for,omitempty"` // keys of settings whose new values wait for a restart
+	// Restart is the command that restarts the node, or "kill PID" if it can only be ended. It is empty if systemd runs
+	// the node.
+	Restart      string         `json:"restart,omitempty"`
 	BadSettings  []string       `json:"bad_settings,omitempty"`  // why the node could not start again, as of the last reload
 	ManyKeys     time.Time      `json:"many_keys,omitzero"`      // since when the node has had more than one gossip key
 	Revoking     string         `json:"revoking,omitempty"`      // the node whose revocation has begun and has not finished
@@ -28,7 +30,7 @@ type Unfinished struct {
 	NotReady     string         `json:"not_ready,omitempty"`     // why a node that has routes has not been ready since its start
 	Locked       []string       `json:"locked,omitempty"`        // files whose gossip key is no longer in the keyring
 	Damaged      []string       `json:"damaged,omitempty"`       // files that the node could not read and has set aside
-	SeedsLost    []SeedLost     `json:"seeds_lost,omitempty"`    // not reached since the start of the node
+	SeedsLost    []SeedLost     `json:"seeds_lost,omitempty"`    // seeds that the node has not reached since it started
 	Strangers    []KeyStranger  `json:"strangers,omitempty"`     // processes without a common gossip key
 	Unanswered   []NoAnswer     `json:"unanswered,omitempty"`    // endpoints that do not respond to requests
 	ClosedWays   []ClosedRegion `json:"closed_ways,omitempty"`   // regions that could not take over
@@ -70,13 +72,13 @@ type NoAnswer struct {
 	URL      string    `json:"url"`
 	Clients  int       `json:"clients"` // requests whose clients disconnected
 	Since    time.Time `json:"since"`
-	InUse    bool      `json:"in_use"` // it still gets requests
+	InUse    bool      `json:"in_use"` // the endpoint still gets requests
 }
 
 // ClosedRegion is another region with endpoints that cannot be reached.
 type ClosedRegion struct {
 	Region string `json:"region"`
-	Host   string `json:"host,omitempty"` // where the mesh link was tried; empty = the region has none
+	Host   string `json:"host,omitempty"` // where the mesh link was tried, or empty if the region has none
 	Reason string `json:"reason"`
 }
 
@@ -296,7 +298,8 @@ func (r Survey) keyMismatches() (all []api.Finding, members map[string]bool) {
 		by          string // the nodes that report strangers
 		certificate bool
 	}
-	var strangers groups[sides] // for a node that missed a rotation, all others are
+	// To a node that missed a rotation, all other nodes are strangers.
+	var strangers groups[sides]
 	for _, s := range met.keys {
 		who := s.IP
 		name := names[s.IP]

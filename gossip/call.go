@@ -68,7 +68,7 @@ func (c *calls) callAt(ctx context.Context, addr, member, service string, reques
 	}
 	defer func() { _ = s.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
-	s.Limit = MaxAnswer + 1<<10 // and its protobuf fields
+	s.Limit = MaxAnswer + 1<<10 // the answer and its protobuf fields
 	return s.Call(service, request)
 }
 
@@ -109,7 +109,8 @@ func (c *calls) answer(s *stream.Stream, service string, request []byte) ([]byte
 	if service == identityService {
 		return c.serveIdentity(request, s.RemoteAddr())
 	}
-	if service == syncService || service == deliverService { // they take long for a large State on a busy node
+	// These services take long for a large State on a busy node.
+	if service == syncService || service == deliverService {
 		defer s.KeepCallerWaiting()()
 	}
 	if serve, ok := c.services[service]; ok {

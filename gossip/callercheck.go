@@ -29,14 +29,14 @@ type callerCheck struct {
 	caller       wire.IdentityRequest
 	from         string
 	calledAt     time.Time
-	checkedAt    time.Time // when the last check began; zero = never checked
+	checkedAt    time.Time // when the last check began, or zero if there was none
 	reached      string
 	failingSince time.Time // end of the first failed check since the last successful one
 }
 
 const (
 	callerExpiry    = time.Minute     // how long a caller is remembered and a successful check is valid
-	recheckInterval = 5 * time.Second // after a failed check
+	recheckInterval = 5 * time.Second // the wait after a failed check
 	maxCallers      = 4096
 	callbackWorkers = 4 // checks that run in parallel
 )

@@ -97,7 +97,8 @@ func (j *joiner) run(ctx context.Context) error {
 func (j *joiner) retryLoop(ctx context.Context, search func() (missing bool, err error)) error {
 	soon := firstRetry
 	for {
-		peerMissing := j.members.peerMissing.next() // before the search, so that no signal is lost
+		// Subscribe before the search, so that no signal is lost.
+		peerMissing := j.members.peerMissing.next()
 		missing := true
 		err := error(nil)
 		if j.members.serf.Load() != nil {

@@ -14,7 +14,9 @@ import (
 )
 
 const (
-	mismatchExpiry = 2 * time.Minute // after the last attempt; a node that tries to join repeats it within seconds
+	// mismatchExpiry is how long a mismatch is remembered after the last attempt. A node that tries to join repeats its
+	// attempt within seconds.
+	mismatchExpiry = 2 * time.Minute
 	maxMismatches  = 64
 )
 
@@ -23,7 +25,9 @@ const (
 type KeyMismatch struct {
 	IP          string
 	Since, Last time.Time // first and last failed handshake
-	Certificate bool      // not the key is the reason: only one of them has a mesh certificate, or one rejects that of the other
+	// Certificate means that the key is not the cause: only one side has a mesh certificate, or one side rejects the
+	// other's certificate.
+	Certificate bool
 }
 
 // An UnreachedSeed is a seed that has never answered since this node started.

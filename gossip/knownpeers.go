@@ -33,7 +33,7 @@ const (
 // that are stopped together see each other leave, and need these addresses to find each
 // other again.
 type knownPeers struct {
-	draw  maphash.Seed // of a large mesh, each node remembers others
+	draw  maphash.Seed // makes each node of a large mesh remember different peers
 	mu    sync.Mutex   // guards peers
 	peers map[string]Peer
 }

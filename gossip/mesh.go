@@ -28,14 +28,18 @@ type Config struct {
 	Peers   []Peer   // known from an earlier run
 	Profile Profile
 
-	Sealed      map[string]uint64                       // packets and streams that earlier runs encrypted, by the key's fingerprint
-	KeyringFile string                                  // a JSON array of base64 keys, rewritten when keys are rotated; "" = no encryption
-	ReplaceFile func(path string, content []byte) error // for KeyringFile; nil = os.WriteFile
+	Sealed map[string]uint64 // packets and streams that earlier runs encrypted, by the key's fingerprint
+	// KeyringFile has a JSON array of base64 keys, and is rewritten when keys are rotated. If it is empty, gossip is
+	// not encrypted.
+	KeyringFile string
+	// ReplaceFile writes KeyringFile. If it is nil, os.WriteFile is used.
+	ReplaceFile func(path string, content []byte) error
 
-	TLS *StreamTLS // for streams between nodes; nil = encrypted with the keyring only
+	// TLS secures the streams between nodes. If it is nil, they are encrypted only with the keyring.
+	TLS *StreamTLS
 
-	ReconnectTimeout time.Duration // how long Serf remembers a failed member; 0 = 72 h
-	Network          Network       // nil = Sockets
+	ReconnectTimeout time.Duration // how long Serf remembers a failed member; zero means 72 hours
+	Network          Network       // if nil, Sockets is used
 
 	// Queries answer `serf query NAME PAYLOAD` with at most 1 KB.
 	Queries map[string]func(payload []byte) []byte
@@ -69,7 +73,7 @@ type Mesh struct {
 	replicator *replicator
 	calls      *calls
 
-	port         string // that gossip listens on
+	port         string // the port that gossip listens on
 	rpcAddr      atomic.Pointer[string]
 	firstSockets *serfSockets // opened by Listen, used by the first start of Serf
 	lamportGuard lamportGuard

@@ -9,8 +9,8 @@ import (
 // the change. Such a State is repaired only when a mismatch lasts.
 
 const (
-	mismatchSettleTime = time.Second      // for which a replica must differ without any change arriving
-	maxMismatchTime    = 10 * time.Second // after which a replica is repaired although changes keep arriving
+	mismatchSettleTime = time.Second      // how long a replica must differ without any change arriving
+	maxMismatchTime    = 10 * time.Second // after this time, a replica is repaired even if changes keep arriving
 )
 
 // A costlyState is a State that says when it is too large to be repaired at every mismatch.

@@ -44,7 +44,7 @@ type hintStore struct {
 	mu           sync.Mutex // guards the rest
 	seedAddrs    map[string][]netip.Addr
 	seenByPeers  netip.Addr // see hostaddr.Hints
-	failedChecks int        // by peers, since the last successful one
+	failedChecks int        // the failed checks by peers since the last successful check
 	lastReached  time.Time  // when a peer last reported that it reaches this node
 }
 

@@ -16,8 +16,8 @@ import (
 // any member reaches it, so only a direct probe finds a broken path between two nodes.
 type ProbeResult struct {
 	Name    string
-	Reached bool          // it answered this node directly
-	Heard   time.Duration // time since its last packet; negative = none remembered
+	Reached bool          // the node answered this node directly
+	Heard   time.Duration // the time since its last packet, or negative if none is remembered
 }
 
 // maxProbes is the number of packets sent before a node counts as unreachable, because
@@ -87,7 +87,7 @@ func (m *Mesh) MissesAnswers() bool {
 type packetTimes struct {
 	mu     sync.Mutex // guards last and latest
 	last   map[netip.AddrPort]time.Time
-	latest time.Time // from any address
+	latest time.Time // when the last packet came from any address
 }
 
 // maxPacketTimes limits the memory that unauthenticated senders can use.

@@ -26,9 +26,10 @@ type replicator struct {
 	dial           func(ctx context.Context, addr, name string) (*stream.Stream, error) // opens a stream to a node
 	onListMismatch func(addr string)                                                    // called if a peer has another member list
 
-	replicas       map[string]*replica
-	stopped        chan struct{} // closed when the context of run ends
-	rejectLogLimit tokenBucket   // for log lines about rejected data, which a hostile peer can send without end
+	replicas map[string]*replica
+	stopped  chan struct{} // closed when the context of run ends
+	// rejectLogLimit limits the log lines about rejected data, which a hostile peer can send without end.
+	rejectLogLimit tokenBucket
 }
 
 func newReplicator(local *localNode, members *membership, dial func(ctx context.Context, addr, name string) (*stream.Stream, error), states map[string]State) *replicator {

@@ -15,9 +15,9 @@ const (
 	maxRPCConns = 64 // Serf's RPC never closes idle ones
 
 	// Limits for connections that have not shown the key of the RPC.
-	maxRPCStrangers  = 16               // at once; the oldest one is closed for a new one
-	maxStrangerBytes = 16 << 10         // that are read from each
-	strangerTimeout  = 10 * time.Second // for each to show the key
+	maxRPCStrangers  = 16               // open connections; the oldest is closed to make room
+	maxStrangerBytes = 16 << 10         // bytes that are read from each connection
+	strangerTimeout  = 10 * time.Second // how long each connection has to show the key
 )
 
 // boundRPC limits the connections to Serf's RPC. If it has a key, those that have not shown it
@@ -33,7 +33,7 @@ type rpcListener struct {
 	net.Listener
 
 	mu        sync.Mutex
-	strangers []*rpcConn // that have not shown the key, the oldest first
+	strangers []*rpcConn // the connections that have not shown the key, oldest first
 }
 
 // Accept implements net.Listener.

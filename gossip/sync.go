@@ -61,7 +61,8 @@ func (rep *replicator) compareHashes(msg wire.Message) {
 	if msg.Sender == rep.Addr() {
 		return
 	}
-	isAnnouncement := len(msg.Hashes) == 1 // of a change that is too large for a packet, and so will not arrive by itself
+	// A single hash announces a change that is too large for a packet, and so will not arrive by itself.
+	isAnnouncement := len(msg.Hashes) == 1
 	for _, h := range msg.Hashes {
 		if h.State == memberListName {
 			if list := rep.members.list.Load(); h.Sum != list.hash && time.Since(list.changedAt) > listSettleTime {
@@ -90,7 +91,7 @@ func (rep *replicator) syncLoop(ctx context.Context, r *replica) {
 				return
 			}
 			if msg.Hashes[0].Matches(r.hash()) {
-				continue // in sync meanwhile
+				continue // the replica has caught up meanwhile
 			}
 			if err := rep.syncWith(ctx, r, msg.Sender); err != nil {
 				rep.stats.syncsFailed.Add(1)

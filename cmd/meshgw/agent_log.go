@@ -50,7 +50,8 @@ func (l *agentLog) run(ctx context.Context) {
 		rotated := make(chan os.Signal, 1)
 		signal.Notify(rotated, syscall.SIGUSR1)
 		defer signal.Stop(rotated)
-		go l.reopenOn(ctx, rotated) // not waited for, because a network share may never respond
+		// Nothing waits for this goroutine, because a network share may never respond.
+		go l.reopenOn(ctx, rotated)
 	}
 	l.Run(ctx)
 }

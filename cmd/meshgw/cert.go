@@ -154,7 +154,7 @@ func makeCertificate(template *x509.Certificate, issuer *tls.Certificate, lifeti
 		return err
 	}
 	if err := writePEM(out, "CERTIFICATE", der); err != nil {
-		return errors.Join(err, os.Remove(outKey)) // it would belong to no certificate
+		return errors.Join(err, os.Remove(outKey)) // the key would belong to no certificate
 	}
 	return nil
 }

@@ -44,7 +44,8 @@ func (t *clientFlags) client() (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	var transport http.RoundTripper = &http.Transport{TLSClientConfig: config, ExpectContinueTimeout: time.Second} // without a proxy, which nodes reject
+	// The transport uses no proxy, because nodes reject proxied calls.
+	var transport http.RoundTripper = &http.Transport{TLSClientConfig: config, ExpectContinueTimeout: time.Second}
 	if isTerminal(os.Stderr) {
 		transport = waitingNote{next: transport, out: os.Stderr}
 	}

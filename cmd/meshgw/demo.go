@@ -40,7 +40,8 @@ those that reach the region that answers 500.`,
 		}
 		c.Out, c.Colors = uncolored(cmd.OutOrStdout())
 		c.Terminal = isTerminal(c.Out) && os.Getenv("TERM") != "dumb"
-		ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP, syscall.SIGPIPE) // when the terminal is closed, or with | head
+		// These signals arrive when the terminal is closed, or when the output is piped to head.
+		ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP, syscall.SIGPIPE)
 		defer stop()
 		return demo.Run(ctx, c)
 	}

@@ -197,7 +197,7 @@ func weightsIn(upstreams []routetable.Upstream, endpoint string) map[string]*int
 
 // weightChange is what drain or undrain does to an endpoint.
 type weightChange struct {
-	verb         string // for the history
+	verb         string // the name of the change in the history
 	weightIn     func(upstream string) *int
 	keepSessions bool // applies to the upstreams that have sticky sessions
 }

@@ -85,7 +85,7 @@ If a node is unreachable, the old keys stay installed, and rotate exits with 1 a
 	return withClient(cmd, func(client *api.Client, _ []string) error {
 		ctx, cancel := context.WithTimeout(cmd.Context(), *timeout)
 		defer cancel()
-		if file := os.Getenv("MESHGW_INITIAL_KEYRING"); file != "" { // as in the pods of the Helm chart
+		if file := os.Getenv("MESHGW_INITIAL_KEYRING"); file != "" { // the pods of the Helm chart set it
 			printf(cmd.ErrOrStderr(), "New nodes start with %s. After the rotation, put the output of "+
 				"'meshgw keys export' into that file or its Kubernetes Secret.\n", file)
 		}

@@ -23,7 +23,7 @@ func manCommand() *cobra.Command {
 				return err
 			}
 			header := &doc.GenManHeader{Section: "1", Source: "meshgw " + version.Number, Manual: "meshgw"}
-			cmd.Root().DisableAutoGenTag = true // which has the day
+			cmd.Root().DisableAutoGenTag = true // the tag would contain the date
 			return doc.GenManTree(cmd.Root(), header, args[0])
 		},
 	}

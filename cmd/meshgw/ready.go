@@ -59,7 +59,8 @@ Without --admin, the address comes from the settings of the node on this machine
 		ctx, cancel := context.WithTimeout(cmd.Context(), *timeout)
 		defer cancel()
 		if err := client.Ready(ctx); err != nil {
-			return errors.New("not ready: " + err.Error()) // not wrapped, because Docker reserves the exit code 2
+			// The error is not wrapped, because Docker reserves the exit code 2.
+			return errors.New("not ready: " + err.Error())
 		}
 		printf(cmd.OutOrStdout(), "ready\n")
 		return nil

@@ -78,7 +78,7 @@ func asFilterError(err error) error {
 
 // requestsCommandFor returns the command that lists the requests of a query of GET /v1/requests.
 func requestsCommandFor(query string) string {
-	conditions, _ := url.ParseQuery(query) // it keeps the valid conditions
+	conditions, _ := url.ParseQuery(query) // after an error, ParseQuery still returns the valid conditions
 	words := []string{"meshgw", "requests"}
 	for _, name := range slices.Sorted(maps.Keys(conditions)) {
 		if name != "since" { // the newest requests are listed anyway

@@ -21,7 +21,7 @@ import (
 // routeFiles are the route files of a command, read as one.
 type routeFiles struct {
 	file *routefile.File
-	doc  []byte // for the node, with environment variables replaced
+	doc  []byte // what is sent to the node, with environment variables replaced
 }
 
 // readRouteFiles reads files, and prints the warnings that the node cannot give; - is standard input.

@@ -132,7 +132,7 @@ func percentText(share float64) string { return fmt.Sprintf("%.4g%%", 100*share)
 // printTrialBegan prints a new trial with its preview header, which is not shown again.
 func printTrialBegan(w io.Writer, t *api.Trial) {
 	printTrial(w, t)
-	if t.Preview == "" { // it was running already
+	if t.Preview == "" { // the trial was running already
 		return
 	}
 	printf(w, "\nTo get the new table, send this header:\n  x-meshgw-preview: %s\nKeep it: it is not shown again. %s\n", t.Preview, lostPreview)
@@ -190,7 +190,7 @@ func endText(t *api.Trial) string {
 		api.TrialApplied: "applied for all", api.TrialTakenBack: "rolled back", api.TrialStopped: "stopped",
 		api.TrialOvertaken: "ended by another change", api.TrialUndecided: "ended undecided", api.TrialUnservable: "ended because nodes cannot serve it",
 	}[t.End.Kind]
-	what = cmp.Or(what, t.End.Kind) // of a later release
+	what = cmp.Or(what, t.End.Kind) // a later release may have other kinds
 	after := time.Duration(t.End.AfterMillis) * time.Millisecond
 	if after > time.Minute {
 		after = after.Round(time.Second)
@@ -234,7 +234,7 @@ func printTrialFigures(w io.Writer, t *api.Trial) {
 		share := func(n uint64) string { return percentText(float64(n) / float64(max(1, row.Requests))) }
 		printf(table, "%s\t%d\t%s\t%s\t%.3g ms\n", row.name, row.Requests, share(row.Failed), share(row.Refused), row.TypicalMillis)
 	}
-	_ = table.Flush() // as printf, it ignores a closed pipe
+	_ = table.Flush() // a closed pipe is ignored, as in printf
 }
 
 // printEndedTrial prints a trial as a line of the history.

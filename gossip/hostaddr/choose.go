@@ -10,9 +10,11 @@ import (
 
 // An Interface is a network interface that is up.
 type Interface struct {
-	Name               string
-	Bridge             bool         // most likely for containers or virtual machines: it exists on every machine, often with the same address
-	Default4, Default6 bool         // it has the default route of IPv4 or IPv6
+	Name string
+	// Bridge means that the interface most likely serves containers or virtual machines. Such an interface exists on
+	// every machine, often with the same address.
+	Bridge             bool
+	Default4, Default6 bool         // the interface has the default route of IPv4 or IPv6
 	Addrs              []netip.Addr // most suitable first
 }
 
@@ -42,7 +44,8 @@ func Choose(nics []Interface, hints Hints, only4 bool) netip.Addr {
 		return hints.SeenByPeers
 	}
 	for _, ip := range hints.SeedAddrs {
-		if n := holder(ip); n != nil { // the first address of that interface: a later one may be shared, as between two load balancers
+		// Use the first address of that interface. A later address may be shared, as between two load balancers.
+		if n := holder(ip); n != nil {
 			isCandidate := func(first netip.Addr) bool { return usable(first) && first.Is4() == ip.Is4() }
 			return n.Addrs[slices.IndexFunc(n.Addrs, isCandidate)]
 		}
@@ -82,7 +85,7 @@ func (n Interface) rank(ip netip.Addr) int {
 	rank := 10
 	switch {
 	case ip.IsLinkLocalUnicast() && ip.Is6():
-		return 0 // it needs a zone, which differs between machines
+		return 0 // the address needs a zone, which differs between machines
 	case byDefault:
 		rank = 20
 	case n.Bridge:
@@ -120,7 +123,7 @@ func upInterfaces() ([]Interface, error) {
 	for _, i := range interfaces {
 		addrs, err := i.Addrs()
 		if i.Flags&net.FlagUp == 0 || err != nil {
-			continue // it was removed meanwhile
+			continue // the interface is down, or was removed meanwhile
 		}
 		n := Interface{Name: i.Name}
 		for _, a := range addrs {

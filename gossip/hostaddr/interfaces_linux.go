@@ -111,7 +111,7 @@ func addrFlags(system fs.FS) map[netip.Addr]int {
 func eachLine(system fs.FS, name string, line func(fields []string)) {
 	text, err := fs.ReadFile(system, name)
 	if err != nil {
-		return // for example, a kernel without IPv6
+		return // the file is missing, for example on a kernel without IPv6
 	}
 	for one := range strings.Lines(string(text)) {
 		line(strings.Fields(one))

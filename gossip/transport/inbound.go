@@ -10,9 +10,11 @@ import (
 // message is complete, so these limits also apply to attackers. They are higher than any
 // mesh needs.
 const (
-	maxStreams         = 256            // at once
-	maxStreamsPerIP    = maxStreams / 2 // from one IP, so that it cannot keep others out
-	maxUnauthenticated = 4 << 20        // bytes that memberlist has read of all open streams; the state of 1,000 members has at most 1 MB
+	maxStreams      = 256            // streams that are open at once
+	maxStreamsPerIP = maxStreams / 2 // streams from one IP address, so that it cannot keep others out
+	// maxUnauthenticated bounds the bytes that memberlist has read from all open streams. The state of 1,000 members
+	// has at most 1 MB.
+	maxUnauthenticated = 4 << 20
 )
 
 var errBusy = errors.New("too many bytes of unfinished messages")

@@ -16,7 +16,7 @@ import (
 
 const (
 	firstByteTimeout = 5 * time.Second
-	streamTimeout    = 10 * time.Second // for memberlist's streams, which have no write deadline otherwise
+	streamTimeout    = 10 * time.Second // bounds memberlist's streams, which have no other write deadline
 )
 
 // tlsHandshake is the first byte of a TLS connection. No stream of memberlist begins with it.

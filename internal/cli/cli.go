@@ -68,7 +68,8 @@ func Execute(ctx context.Context, root *cobra.Command, args []string, stdout, st
 	root.SetArgs(append([]string{}, args...)) // cobra would replace nil by os.Args
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	addCompletion(root) // only now, because cobra keeps the writer that is set at this moment
+	// Completion is added only now, because cobra keeps the writer that is set at this moment.
+	addCompletion(root)
 	command, err := root.ExecuteContextC(ctx)
 	if err != nil && !parsed {
 		return &usageError{error: err, command: command}

@@ -17,7 +17,7 @@ const (
 // pool has the nodes from which answers of one address family are drawn. It is never empty.
 type pool struct {
 	region     string
-	nodes      []Node // only with their addresses of this family
+	nodes      []Node // each node has only its addresses of this family
 	ends       []int  // the sum of the weights up to and including each node
 	isFallback bool
 }

@@ -175,7 +175,7 @@ type Answer struct {
 	Name     string // without a final dot
 	Type     string // A or AAAA
 	Region   string // the region of the nodes; empty for a fallback
-	Nodes    []Node // with their addresses of this type; shared, and must not be modified
+	Nodes    []Node // the nodes with their addresses of this type; shared, and must not be modified
 	Fallback bool   // no node is serving, so the answer has all known nodes
 }
 

@@ -26,10 +26,11 @@ import (
 const (
 	joinProtocol = "meshgw-join/1"
 	joinTimeout  = 20 * time.Second
-	dialTimeout  = 5 * time.Second // for the connection and, at the node, for the handshake and the request
-	maxRequest   = 8 << 10
-	maxResponse  = 32 << 20 // the pins of the largest mesh fit
-	maxSeeds     = 5
+	// dialTimeout bounds connecting. At the inviting node, it bounds the handshake and reading the request.
+	dialTimeout = 5 * time.Second
+	maxRequest  = 8 << 10
+	maxResponse = 32 << 20 // the pins of the largest mesh fit
+	maxSeeds    = 5
 )
 
 type joinResponse struct {

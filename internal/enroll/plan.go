@@ -19,7 +19,7 @@ type step int
 
 const (
 	stepCheck   step = iota // the node confirms that it can take part, and changes nothing
-	stepPrepare             // it decrypts the new keys, unpins the other nodes, and stops answering Serf's key queries
+	stepPrepare             // the node decrypts the new keys, unpins the other nodes, and ignores Serf's key queries
 	stepAccept              // the node accepts the new gossip key and the new CA besides the old key and CA
 	stepUse                 // the node uses the new gossip key and a certificate from the new CA
 	stepFinish              // the node drops all older gossip keys and CAs

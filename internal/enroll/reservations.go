@@ -26,8 +26,8 @@ const claimService = "claim-node-name"
 const claimKeepers = 2
 
 const (
-	claimTimeout  = 2 * time.Second // for one node
-	claimsTimeout = 8 * time.Second // for all nodes; well below joinTimeout
+	claimTimeout  = 2 * time.Second // the wait for one node's answer
+	claimsTimeout = 8 * time.Second // the wait for all answers; well below joinTimeout
 	claimGranted  = "granted"
 	claimRefused  = "refused"
 )

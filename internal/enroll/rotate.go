@@ -88,7 +88,8 @@ func (n *Node) check(o order) error {
 	} else if hasMeshCA {
 		return fmt.Errorf("the file %s of mesh_tls.ca contains the automatic mesh CA, which would stay trusted. Remove that certificate from the file", n.cfg.MeshTLS.ExternalCA)
 	}
-	return n.changeKeyring(func(keys [][]byte) [][]byte { return keys }) // to find a file that is read-only
+	// Rewriting the keyring without a change detects a read-only file.
+	return n.changeKeyring(func(keys [][]byte) [][]byte { return keys })
 }
 
 func (n *Node) prepare(o order) error {
@@ -163,7 +164,8 @@ func (n *Node) changeKeyring(change func(keys [][]byte) [][]byte) error {
 	if err := datadir.ReplaceAnywhere(path, EncodeKeyring(change(keys))); err != nil {
 		return fmt.Errorf("write the keyring: %w", err)
 	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil { // the rename has to be on disk before any file needs the key
+	// The rename has to be on disk before any file needs the key.
+	if dir, err := os.Open(filepath.Dir(path)); err == nil {
 		_ = dir.Sync()
 		_ = dir.Close()
 	}

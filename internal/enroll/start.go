@@ -128,7 +128,8 @@ func (n *Node) Prepare(write func(name string, data []byte) error) error {
 	if n.identity == nil {
 		return nil
 	}
-	_ = os.Remove(filepath.Join(n.cfg.DataDir, membership.RestartFile)) // it rarely exists, and the disk may be read-only
+	// The error is ignored, because the file rarely exists and the disk may be read-only.
+	_ = os.Remove(filepath.Join(n.cfg.DataDir, membership.RestartFile))
 	files, err := Repair(n.cfg, n.now())
 	if err != nil {
 		return err

@@ -66,7 +66,8 @@ type applicant struct {
 	Name          string `json:"name"`
 	EncryptionKey []byte `json:"encryption_key"`
 
-	signingKey []byte // from the TLS handshake, which proves that the machine has the private key
+	// signingKey comes from the TLS handshake, which proves that the machine has the private key.
+	signingKey []byte
 }
 
 var errRotating = errors.New("a revocation has not finished: wait for it, or run 'meshgw remove NODE --revoke' again")

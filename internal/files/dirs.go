@@ -21,7 +21,8 @@ func (d Dirs) Contain(path string) bool {
 // Expose reports whether path is in the directories by its name, or after following symbolic links. The path
 // may be relative, and need not exist yet.
 func (d Dirs) Expose(path string) bool {
-	path, _ = filepath.Abs(path) // it only fails without a working directory, and then the path cannot be used
+	// Abs fails only without a working directory, and then the path cannot be used.
+	path, _ = filepath.Abs(path)
 	return d.Contain(path) || slices.ContainsFunc(d, func(dir string) bool { return isBelow(followLinks(dir), followLinks(path)) })
 }
 

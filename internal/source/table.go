@@ -119,8 +119,9 @@ func (t *Table) mistakes(ctx context.Context, spec *routetable.Spec, problem *ap
 	if !t.CheckAlways || problem.Status != http.StatusConflict {
 		return all
 	}
-	file, _ := routefile.EncodeCompactJSON(spec)                              // send has encoded it before
-	check, _ := t.Client.Check(ctx, file, api.ApplyOptions{Source: t.Source}) // on failure, the caller reports the refusal
+	file, _ := routefile.EncodeCompactJSON(spec) // send has encoded it before
+	// If the check fails, the caller reports the refusal.
+	check, _ := t.Client.Check(ctx, file, api.ApplyOptions{Source: t.Source})
 	for _, node := range check.Nodes {
 		for _, mistake := range node.Problems {
 			mistake.Detail += " (on node " + node.Node + ")"
@@ -166,7 +167,8 @@ func changesSince(before, now *routetable.Spec) (changed *routetable.Spec, delet
 
 // send applies objects. If the mesh rejects them, problem is the same as err.
 func (t *Table) send(ctx context.Context, spec *routetable.Spec, o api.ApplyOptions) (problem *api.Problem, err error) {
-	file, err := routefile.EncodeCompactJSON(spec) // with indentation, a table that fits in the mesh could be too large as a file
+	// With indentation, a table that fits in the mesh could be too large as a file.
+	file, err := routefile.EncodeCompactJSON(spec)
 	if err != nil {
 		return nil, err
 	}

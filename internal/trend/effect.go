@@ -11,8 +11,9 @@ type Change struct {
 	Version string    `json:"version"` // as VERSION@NODE
 	Since   time.Time `json:"-"`       // when the node began to serve it
 
-	Deletes     bool `json:"deletes,omitempty"`      // it deletes the route
-	OnlyTenants bool `json:"only_tenants,omitempty"` // it concerns the route only through the tenants, which have the API keys
+	Deletes bool `json:"deletes,omitempty"` // the change deletes the route
+	// OnlyTenants means that the change concerns the route only through the tenants, which have the API keys.
+	OnlyTenants bool `json:"only_tenants,omitempty"`
 }
 
 // Effect compares the requests of a route before and after a change.

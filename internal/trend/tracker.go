@@ -31,7 +31,7 @@ type Slot struct {
 // concurrent use.
 type Tracker struct {
 	slot   int         // the number of the slot that is being filled
-	ends   []time.Time // of the latest slots, oldest first
+	ends   []time.Time // the end times of the latest slots, oldest first
 	routes map[string]*timeline
 }
 

@@ -78,7 +78,8 @@ func (m *machine) converge(ctx context.Context, cfg config.Config, unchanged str
 			return Result{}, err
 		}
 	}
-	if needsRestart { // it is written first, so that a repeated command completes an interrupted one
+	// The restart file is written first, so that a repeated command completes an interrupted one.
+	if needsRestart {
 		files = slices.Insert(files, 0, enroll.File{Path: m.inDataDir(membership.RestartFile)})
 	}
 	if len(repaired) > 0 {

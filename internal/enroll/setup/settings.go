@@ -39,7 +39,8 @@ func readSettings(path string, flags map[string][]string) (*settings, error) {
 		err = yaml.Unmarshal(textfile.JSONAsYAML(data), &document)
 	}
 	if len(document.Content) == 0 || document.Content[0].Kind != yaml.MappingNode {
-		comments := regexp.MustCompile(`#[^\r\n]*`).FindAllString(string(data), -1) // the parser drops the comments of an empty file
+		// The parser drops the comments of an empty file.
+		comments := regexp.MustCompile(`#[^\r\n]*`).FindAllString(string(data), -1)
 		document = yaml.Node{
 			Kind:        yaml.DocumentNode,
 			HeadComment: strings.Join(comments, "\n"),

@@ -27,8 +27,9 @@ type Options struct {
 	NoStart bool
 	Force   bool // join even if the machine belongs to a mesh
 
-	Wait    time.Duration // how long join tries again while the inviting node is down or the name is in use
-	Waiting func(error)   // is called with the reason when join begins to wait; may be nil
+	Wait time.Duration // how long join tries again while the inviting node is down or the name is in use
+	// Waiting, if not nil, is called with the reason when join begins to wait.
+	Waiting func(error)
 }
 
 const (
@@ -259,7 +260,7 @@ func (m *machine) configure(fromMesh map[string][]string) (config.Config, error)
 	values := map[string][]string{}
 	maps.Copy(values, fromMesh)
 	maps.Copy(values, m.options.Flags)
-	delete(values, "keyring") // its keys are copied into the data directory
+	delete(values, "keyring") // the keyring's keys are copied into the data directory
 	if m.keyring != "" {
 		values["keyring"] = []string{m.inDataDir(keyringFile)}
 	}

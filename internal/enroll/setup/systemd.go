@@ -76,7 +76,8 @@ func (m *machine) start(ctx context.Context) (Result, error) {
 		m.Started = m.isRunning()
 		return m.Result, nil
 	}
-	state, _ := systemctl(ctx, queryTimeout, "is-system-running") // it fails in every state but "running"
+	// This query fails in every state but "running".
+	state, _ := systemctl(ctx, queryTimeout, "is-system-running")
 	isBooting := state == "starting" || state == "initializing"
 	timeout := jobTimeout
 	if isBooting {

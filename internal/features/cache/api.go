@@ -16,7 +16,7 @@ import (
 // Bounds of a request.
 const (
 	maxPerRequest   = 100      // URLs, prefixes and tags
-	maxRequestBytes = 32 << 10 // of these together
+	maxRequestBytes = 32 << 10 // the size of all URLs, prefixes and tags together
 	defaultTimeout  = 30 * time.Second
 	maxTimeout      = 5 * time.Minute
 )

@@ -60,7 +60,7 @@ func appendStatus(fields []message.Field, parameters string) []message.Field {
 
 // The memory of the structures around the bytes of a response.
 const (
-	entryCost = 768 // with its prepared hit
+	entryCost = 768 // an entry and its prepared hit
 	fieldCost = 128 // a message.Field in the entry and in the prepared hit
 	textCost  = 16
 )

@@ -20,7 +20,7 @@ type fetch struct {
 	place  place
 	flight *flight // nil if no other request waits
 	fill   *fill   // nil unless the body is being copied
-	loan   *loan   // of the stale entry; may be nil
+	loan   *loan   // holds the stale entry; may be nil
 
 	lookedUp     filter.Head // the request without what the route ignores
 	validates    bool        // the request has the validators of the stored response
@@ -45,7 +45,8 @@ func (l lookup) refresh(x *exchange.Exchange) {
 		return
 	}
 	l.asked = httpcache.Request{}
-	l.client = filter.Head{} // its memory is reused when the client's request ends
+	// The memory of the client's head is reused when its request ends.
+	l.client = filter.Head{}
 	t := l.newFetch(x, f)
 	fields := t.upstreamFields(httpcache.Without(x.Fields, "range", "if-range"))
 	l.route.cache.host.Proxy.Background(x, fields, func(own *exchange.Exchange) error {

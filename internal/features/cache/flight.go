@@ -29,8 +29,9 @@ type flight struct {
 	failed     bool // the upstream has failed; it is set before done is closed
 
 	mu      sync.Mutex
-	waiting int                         // requests
-	leader  *exchange.DisconnectWatcher // of the request that fetches; nil in the background and after landing
+	waiting int // requests
+	// leader watches the client of the request that fetches. It is nil for a background fetch, and after landing.
+	leader *exchange.DisconnectWatcher
 }
 
 // setLeader makes the flight go on while any request waits, even if the client of leader disconnects. Call it with
@@ -116,7 +117,8 @@ func (l lookup) resolve(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 			if l.entry != nil && l.entry.policy.ReplacesError(l.now) {
 				return l.serve(x, stale)
 			}
-			waits = maxWaits // in a queue, each request would wait for the failures of all earlier requests
+			// In a queue, each request would wait for the failures of all earlier requests.
+			waits = maxWaits
 		}
 	}
 }
@@ -153,8 +155,8 @@ func await(x *exchange.Exchange, f *flight, deadline <-chan time.Time) (ended bo
 type role uint8
 
 const (
-	leads     role = iota // it fetches, and must call land
-	follows               // it waits for another request
+	leads     role = iota // the request fetches, and must call land
+	follows               // the request waits for another request
 	alone                 // there is no flight, and the request cannot start one
 	lookAgain             // the store has changed since the lookup
 )

@@ -28,7 +28,8 @@ func (r result) String() string {
 type metrics struct {
 	all      []prometheus.Collector
 	requests *prometheus.CounterVec
-	totals   [results]atomic.Int64 // of all routes, for the status
+	// totals counts the results of all routes, for the status.
+	totals [results]atomic.Int64
 }
 
 func newMetrics(s *store) *metrics {

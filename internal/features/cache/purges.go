@@ -60,7 +60,8 @@ func newPurges(now func() time.Time, apply func([]*purge)) *purges {
 		apply:   apply,
 		applied: map[string]appliedPurge{},
 	}
-	p.deleted, _ = simplelru.NewLRU(maxPurges, nil) // it only fails for a size below 1
+	// NewLRU fails only for a size below 1.
+	p.deleted, _ = simplelru.NewLRU(maxPurges, nil)
 	p.saved = saved.NewMap(saved.MapConfig{
 		File:    "cache-purges.snapshot",
 		Values:  p.values,
@@ -202,7 +203,8 @@ func (ps *purges) oldestFirst() (ids []string, all map[string]appliedPurge) {
 
 func (ps *purges) prepareRemoval(ids []string) (change []byte) {
 	for _, id := range ids {
-		removal, _ := ps.values.PrepareRemove(ps.now(), id, "") // it fails only if another node has removed the purge
+		// PrepareRemove fails only if another node has removed the purge.
+		removal, _ := ps.values.PrepareRemove(ps.now(), id, "")
 		change = append(change, removal...)
 	}
 	return change

@@ -48,8 +48,8 @@ type store struct {
 
 	mu        sync.Mutex
 	resources *simplelru.LRU           // *resource by key
-	byAddress map[address]map[key]bool // for invalidations and scans
-	revisions map[revision]bool        // those in use
+	byAddress map[address]map[key]bool // the keys of each address, for invalidations and scans
+	revisions map[revision]bool        // the revisions in use
 	flights   map[flightKey]*flight
 	refreshes int // flights in the background
 	current   usage
@@ -64,7 +64,8 @@ type store struct {
 type usage struct{ entries, bytes, capacity, evicted, purged int64 }
 
 func newStore(countMemory func(int64)) *store {
-	resources, _ := simplelru.NewLRU(math.MaxInt, nil) // it only fails for a size below 1, and bytes are the bound here
+	// NewLRU fails only for a size below 1. The store bounds bytes, not entries.
+	resources, _ := simplelru.NewLRU(math.MaxInt, nil)
 	return &store{
 		countMemory: countMemory,
 		resources:   resources,
@@ -117,7 +118,7 @@ func (s *store) peek(k key) *resource {
 // change is what a fetch has learned about a key.
 type change struct {
 	place
-	since    uint64 // from find, before the fetch began
+	since    uint64 // what find returned before the fetch began
 	add      *entry // may be nil
 	outdated *entry // may be nil
 

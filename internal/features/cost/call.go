@@ -26,7 +26,7 @@ const (
 type call struct {
 	operation llmusage.Operation
 	model     string // empty if it is unknown
-	size      int64  // of the body as the client has sent it, or negative if the size is unknown
+	size      int64  // bytes of the body as the client has sent it, or negative if unknown
 	prompt    llmusage.Prompt
 	request   llmusage.Request
 }

@@ -48,7 +48,7 @@ type filteredBody struct {
 	filter llmusage.UsageFilter
 	next   []byte // the result of the next call of Next
 	last   []byte // the result of the last call, which stays valid while Ready reads ahead
-	err    error  // that has ended the stream
+	err    error  // the error that has ended the stream
 }
 
 // Whole implements exchange.ResponseBody.

@@ -30,7 +30,8 @@ func (r *reservation) exceedsBurst() bool { return float64(r.ask.Cost) > r.ask.L
 func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call) []reservation {
 	limiter := l.host.Proxy.Limiter()
 	all := make([]reservation, len(applicable))
-	for i, limit := range applicable { // before any wait, so that all home nodes are asked at the same time
+	// All limits are asked before any wait, so that their home nodes are asked at the same time.
+	for i, limit := range applicable {
 		q := limit.Quotas[0]
 		x.Scratch.LimitSubject = x.AppendLimitSubject(x.Scratch.LimitSubject[:0], limit.Key)
 		ask := quota.Ask{Limit: q, Key: limiter.Key(q, x.Scratch.LimitSubject), Cost: c.estimate(limit), Charge: quota.ChargeReservation}

@@ -68,8 +68,9 @@ func (p *pages) Response(x *exchange.Exchange) *filter.Response {
 		return nil
 	}
 	r.Fields = message.Append(r.Fields, "cache-control", []byte("no-store"))
-	r.Fields = appendNamed(r.Fields, original.Fields, "www-authenticate", "retry-after", "allow") // clients need these to try again
-	x.Attempt.Body.Whole()                                                                        // if the body has arrived, its connection can be reused
+	// Clients need these to try again.
+	r.Fields = appendNamed(r.Fields, original.Fields, "www-authenticate", "retry-after", "allow")
+	x.Attempt.Body.Whole() // if the body has arrived, its connection can be reused
 	return r
 }
 

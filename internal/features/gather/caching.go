@@ -75,7 +75,7 @@ func policyOf(r *Response, authorized bool, now time.Time) policy {
 	isShareable := p.public || p.mustRevalidate || d.SharedMaxAge.Present
 	p.ownerOnly = authorized && !isShareable
 	p.setLifetime(fields, &d, now)
-	for _, name := range [...]string{"cdn-cache-control", "surrogate-control"} { // for shared caches only
+	for _, name := range [...]string{"cdn-cache-control", "surrogate-control"} { // these address only shared caches
 		cdn := fieldvalue.ParseDirectives(fields, name)
 		p.private = p.private ||
 			cdn.NoStore ||

@@ -12,7 +12,7 @@ type Response struct {
 	Name        string
 	Status      int
 	ContentType []byte
-	Header      http.Header // only what is about caching is used
+	Header      http.Header // only the headers about caching are used
 	Body        []byte
 
 	reserved    int  // bytes of the memory budget that Body holds

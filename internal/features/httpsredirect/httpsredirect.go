@@ -22,8 +22,9 @@ const challengePath = "/.well-known/acme-challenge/"
 
 // Config is the node's part of the redirect.
 type Config struct {
-	On   bool
-	Port int // where the redirect leads; zero means 443 for clients of port 80, and ListenerPort for other clients
+	On bool
+	// Port is where the redirect leads. Zero means 443 for clients of port 80, and ListenerPort for other clients.
+	Port int
 
 	ListenerPort   func() int             // returns the port of the listener https
 	HasCertificate func(host string) bool // reports whether that listener has a certificate for a host name or address

@@ -50,7 +50,8 @@ func (f *feature) keysOfLogoutToken(methods []*method, raw string) ([]string, er
 		return nil, errors.New("expected a signed JWT in the form field logout_token")
 	}
 	payload, _ := encoding.DecodeString(parts[1])
-	unverified, _ := auth.ParseClaims(payload) // they only choose the client that verifies the token
+	// The unverified claims only choose the client that verifies the token.
+	unverified, _ := auth.ParseClaims(payload)
 	at := slices.IndexFunc(methods, func(m *method) bool {
 		return slices.Contains(unverified["iss"], m.issuer) && slices.Contains(unverified["aud"], m.id)
 	})

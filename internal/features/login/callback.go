@@ -175,7 +175,8 @@ func (m *method) redeem(p *provider, code string, a attempt) (s *session, idToke
 	needed := m.inUse.Load().claims[m.name]
 	said, err := p.consult(ctx, token, all, all.first("sub"), slices.Concat(needed, userClaims()))
 	s = &session{ID: rand.Text(), identity: newIdentity(said, needed)}
-	if m.needsConfirmation(s) { // at a login, only a failure of the UserInfo endpoint leaves a claim unconfirmed
+	// At a login, only a failure of the UserInfo endpoint leaves a claim unconfirmed.
+	if m.needsConfirmation(s) {
 		return nil, "", err
 	}
 	m.recordUserInfo(s, err)

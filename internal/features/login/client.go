@@ -23,7 +23,7 @@ type client struct {
 	id           string
 	secretRef    string // the secret itself, secret:NAME, or empty
 	url          string // the introspection endpoint, if the route names it
-	discoveryURL string // if the route names it
+	discoveryURL string // the discovery document, if the route names it
 }
 
 func (f *feature) loginClient(rule *routetable.Rule, l *routetable.Login) client {

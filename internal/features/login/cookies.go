@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	cookiePrefix  = "meshgw-login-" // of all cookies of this feature
+	// cookiePrefix begins the name of every cookie of this feature.
+	cookiePrefix  = "meshgw-login-"
 	attemptPrefix = cookiePrefix + "attempt-"
 	hintPrefix    = cookiePrefix + "hint-"
 

@@ -96,7 +96,8 @@ func onSameHost(path string) string {
 // localPath returns the path, query and fragment of an address that a client has supplied. ok is false unless the
 // address is an absolute path, or a URL with the host of the request.
 func localPath(x *exchange.Exchange, address string) (path string, ok bool) {
-	u, err := url.Parse(address) // it rejects control characters, some of which browsers would skip
+	// Parse rejects control characters, some of which browsers would skip.
+	u, err := url.Parse(address)
 	if err != nil {
 		return "", false
 	}

@@ -164,7 +164,8 @@ func (e *endedLogins) trim() {
 	needed := slices.DeleteFunc(slices.Sorted(maps.Values(times)), func(time uint64) bool { return time <= oldest })
 	if len(needed) >= e.limit {
 		oldest = needed[len(needed)-e.limit/2-1]
-		_, _ = e.Map.Merge(crdt.Entry{Key: allLogins, Version: oldest, Value: []byte{1}}.Append(nil)) // it is well-formed
+		// Merge cannot fail, because the entry is well-formed.
+		_, _ = e.Map.Merge(crdt.Entry{Key: allLogins, Version: oldest, Value: []byte{1}}.Append(nil))
 	}
 	for key, time := range times {
 		if time <= oldest {

@@ -23,7 +23,7 @@ import (
 const (
 	attemptLifetime = 30 * time.Minute // a user may have to reset a password or set up a second factor
 	maxAttempts     = 6                // cookies that a browser keeps at once, one for each tab
-	maxAttemptBytes = 6500             // of all these cookies; nginx rejects a Cookie header of more than 8 KiB
+	maxAttemptBytes = 6500             // the size of those cookies together; nginx rejects a Cookie header over 8 KiB
 	stateInName     = 10               // characters of the state in the name of that cookie
 )
 
@@ -33,7 +33,7 @@ type attempt struct {
 	destination
 	Method      string `json:"method"` // method.name
 	Nonce       string `json:"nonce"`
-	Verifier    string `json:"verifier"` // of PKCE
+	Verifier    string `json:"verifier"` // the PKCE code verifier
 	RedirectURI string `json:"redirect_uri"`
 	End         int64  `json:"end"` // in milliseconds since 1970
 }

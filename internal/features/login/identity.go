@@ -57,7 +57,7 @@ func newIdentity(said statements, needed []string) identity {
 			first.Claims[name] = nil
 		}
 	}
-	if said.userInfoFailed { // it might have supplied any claim that the ID token lacks
+	if said.userInfoFailed { // UserInfo might have supplied any claim that the ID token lacks
 		first.FromUserInfo = needed
 	}
 	return first.updated(said)

@@ -29,7 +29,7 @@ import (
 const (
 	defaultCache      = 30 * time.Second
 	maxIntrospections = 64          // calls that a route has in progress; invented tokens must not flood the provider
-	waitForTurn       = time.Second // if that many are in progress
+	waitForTurn       = time.Second // how long a request waits if that many calls are in progress
 	maxIntrospection  = 64 << 10    // bytes of an answer
 )
 

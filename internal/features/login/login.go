@@ -139,7 +139,8 @@ func (f *feature) intercept(x *exchange.Exchange) *filter.Response {
 	if len(in.methods) == 0 {
 		return nil
 	}
-	x.HiddenCookies = cookiePrefix // also on routes without login, whose upstreams could otherwise act as the user
+	// The cookies are also hidden on routes without login, whose upstreams could otherwise act as the user.
+	x.HiddenCookies = cookiePrefix
 	if handle, methods := f.handlerFor(in, x.Host, x.Path); len(methods) > 0 {
 		return handle(x, methods)
 	}

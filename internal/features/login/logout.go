@@ -107,7 +107,8 @@ func isIntended(x *exchange.Exchange) bool {
 
 // endSession ends a login, and the other logins that came from the same session at the provider.
 func (m *method) endSession(s *openedSession) {
-	if m.ended.has(s) { // or a copy of an old cookie could cause any number of writes
+	// Without this check, a copy of an old cookie could cause any number of writes.
+	if m.ended.has(s) {
 		return
 	}
 	keys := []string{endKey("login", s.ID)}

@@ -21,7 +21,7 @@ import (
 
 const (
 	defaultLifetime = 12 * time.Hour
-	keepOpenedFor   = 5 * time.Minute // in the cache of sessions
+	keepOpenedFor   = 5 * time.Minute // how long an opened session stays in the cache
 )
 
 // method is the login of one route. It is immutable.
@@ -96,7 +96,8 @@ func (m *method) Authenticate(x *exchange.Exchange) *filter.AuthError {
 		}
 	}
 	if s.isOverdue(now) {
-		if filter.IsNavigation(x) { // only this refresh token may be at fault, and the user must not be stuck with it
+		// Only this refresh token may be at fault, and the user must not be stuck with it.
+		if filter.IsNavigation(x) {
 			return m.sendToProvider(x)
 		}
 		return unavailable("The login provider has not confirmed this login for over an hour, so open the page again to log in. `meshgw status` has the reason.")
@@ -199,7 +200,8 @@ func (m *method) isValid(x *exchange.Exchange, s *openedSession, now time.Time) 
 // sessionCookie returns the headers that give the client a session.
 func (m *method) sessionCookie(x *exchange.Exchange, s *session) ([]message.Field, error) {
 	sealed := m.seal(s, "session", m.scope, string(m.site(x)))
-	if m.open(sealed, new(session), "session", m.scope, string(m.site(x))) != nil { // the browser would be redirected forever
+	// The browser would be redirected forever.
+	if m.open(sealed, new(session), "session", m.scope, string(m.site(x))) != nil {
 		return nil, fmt.Errorf("the claims of the login have more than %d bytes: have the provider send fewer groups or roles", maxUnsealed)
 	}
 	return m.jar.write(x, sealed, time.UnixMilli(s.End).Sub(m.node.Now()))

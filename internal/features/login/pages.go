@@ -105,7 +105,7 @@ func currentPage(x *exchange.Exchange) string {
 func (f *feature) loginLink(x *exchange.Exchange, route, path string) string {
 	address := ownPath(x, loginPath) + "?rd=" + url.QueryEscape(path)
 	if len(address) > maxLoginLink {
-		return path // it starts a login too, if it needs one
+		return path // the path itself starts a login if it needs one
 	}
 	methods := f.inUse.Load().forHost(x.Host)
 	if slices.ContainsFunc(methods, func(m *method) bool { return m.name != methods[0].name }) {

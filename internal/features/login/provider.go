@@ -73,7 +73,8 @@ func discover(ctx context.Context, from source, client *http.Client) (*provider,
 	allowsHTTP := !strings.HasPrefix(from.document, "https:")
 	endpoints := []string{p.AuthURL, p.TokenURL, p.UserInfoURL, p.JWKSURL, p.EndSessionURL, p.IntrospectionURL}
 	for _, address := range endpoints {
-		u, err := url.Parse(address) // it rejects control characters, which must not reach a header
+		// Parse rejects control characters, which must not reach a header.
+		u, err := url.Parse(address)
 		isUsable := err == nil && (u.Scheme == "https" || (u.Scheme == "http" && allowsHTTP))
 		if address != "" && !isUsable {
 			return nil, fmt.Errorf("the document names the endpoint %.200q, which is not an https:// URL", address)
@@ -82,7 +83,7 @@ func discover(ctx context.Context, from source, client *http.Client) (*provider,
 	p.Algorithms = slices.DeleteFunc(p.Algorithms, func(name string) bool { return name == "none" || strings.HasPrefix(name, "HS") })
 	slow := *client
 	slow.Transport = &paced{RoundTripper: slow.Transport}
-	p.keys = oidc.NewRemoteKeySet(oidc.ClientContext(ctx, &slow), p.JWKSURL) // it outlives ctx
+	p.keys = oidc.NewRemoteKeySet(oidc.ClientContext(ctx, &slow), p.JWKSURL) // the key set outlives ctx
 	return p, nil
 }
 

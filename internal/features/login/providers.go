@@ -21,7 +21,7 @@ import (
 const (
 	discoverEvery   = time.Hour // this also drops the signing keys that a provider has withdrawn
 	discoverRetry   = 5 * time.Second
-	failureShownFor = 5 * time.Minute // in the status, unless a later call succeeds
+	failureShownFor = 5 * time.Minute // how long the status shows a failure, unless a later call succeeds
 	maxCAFile       = 1 << 20         // bytes; all the CAs of a system take a quarter of this
 )
 

@@ -26,7 +26,7 @@ type session struct {
 	Generation   int    `json:"gen,omitempty"`     // counts the attempts to refresh
 	Refused      bool   `json:"refused,omitempty"` // the provider has ended the login; never set in a cookie
 
-	AccessToken string `json:"access,omitempty"`    // only if a route passes it to its upstream
+	AccessToken string `json:"access,omitempty"`    // set only if a route passes it to its upstream
 	TokenEnd    int64  `json:"token_end,omitempty"` // when that token expires, if it cannot be refreshed
 }
 

@@ -98,7 +98,8 @@ func claimsOf(token *oidc.IDToken) (claims, error) {
 }
 
 const (
-	assumedExpiry = 5 * time.Minute  // for providers that do not say when their access token expires
+	// assumedExpiry is the lifetime of an access token whose provider does not say when it expires.
+	assumedExpiry = 5 * time.Minute
 	expiryMargin  = 30 * time.Second // an application needs time to use the access token that it gets
 )
 

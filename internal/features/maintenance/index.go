@@ -14,7 +14,7 @@ const allHosts = "*"
 type index struct {
 	hosts   []string          // sorted; nil if there are no hosts
 	entries map[string]*entry // by keyOf their host
-	digest  []byte            // of the state that the index was made from
+	digest  []byte            // the digest of the state that the index was made from
 }
 
 // keyOf returns the key of a host in index.entries. The key of a wildcard is the suffix that it matches, so that

@@ -19,7 +19,7 @@ const (
 	maxHost   = 255       // bytes: a wildcard and the longest host name
 	maxPage   = 64 << 10  // bytes, like the body of an error page
 	maxRecord = 512 << 10 // bytes; JSON needs up to six bytes for each byte of the page
-	maxBytes  = 16 << 20  // of all records
+	maxBytes  = 16 << 20  // bytes of all records together
 )
 
 // store is this node's replica of the hosts in maintenance mode. It is safe for concurrent use.

@@ -14,7 +14,7 @@ import (
 
 // asking is the state of this node's questions for the start of one upstream.
 type asking struct {
-	at   time.Time // of the latest question
+	at   time.Time // when the latest question was asked
 	open int       // questions without an answer yet
 }
 

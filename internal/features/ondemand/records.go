@@ -72,7 +72,8 @@ func (r *records) find(upstream string) (found record) {
 func (r *records) write(upstream string, to record) {
 	if value, err := json.Marshal(to); err == nil {
 		change := crdt.Entry{Key: upstream, Version: max(to.ID, r.Version(upstream)) + 1, Value: value}
-		_, _ = r.Map.Merge(change.Append(nil)) // it fails only beyond the bounds, and nodes then rely on their probes
+		// Merge fails only beyond the bounds, and nodes then rely on their probes.
+		_, _ = r.Map.Merge(change.Append(nil))
 		r.file.Touch()
 	}
 }

@@ -4,9 +4,9 @@ import "time"
 
 const (
 	askInterval = time.Second      // how often a node asks for the start while requests wait
-	startedFor  = 3 * time.Second  // without a question the upstream has started, or nobody wants it any more
-	startAgain  = 10 * time.Second // if it does not run by then, it is started once more
-	firstRetry  = time.Second      // after a call that failed; doubled each time
+	startedFor  = 3 * time.Second  // after this time without a question, the upstream has started or is not wanted
+	startAgain  = 10 * time.Second // an upstream that does not run after this time is started again
+	firstRetry  = time.Second      // the wait after a failed call, which doubles each time
 	maxRetry    = 10 * time.Second
 )
 
@@ -15,8 +15,8 @@ type start struct {
 	wantedAt  time.Time // when a node last asked
 	isCalling bool
 	nextAt    time.Time // when to call again if nodes still ask
-	failures  int       // in a row
-	cause     string    // of the last one
+	failures  int       // consecutive failed calls
+	cause     string    // the cause of the last failure
 }
 
 // want is called when a node asks for the start. It reports whether to make the call now; then called has to follow.

@@ -19,11 +19,12 @@ const (
 )
 
 const (
-	callTimeout = time.Minute // of the URLs: they may answer only when all is done
+	// callTimeout bounds a call of the start or stop URL, which may answer only when its work is done.
+	callTimeout = time.Minute
 
 	// With askInterval these two are how long it takes until the next node calls, if the first has gone silent: 4 s at most.
-	askTimeout     = 1750 * time.Millisecond // of another node
-	recheckTimeout = time.Second             // of the nodes that the asking one could not reach
+	askTimeout     = 1750 * time.Millisecond // the wait for another node's answer
+	recheckTimeout = time.Second             // the wait for the nodes that the asking node could not reach
 
 	// cutOffAfter is when a node that gets no answer from any other makes the call itself. With less, all nodes would call
 	// whenever the first few are silent.

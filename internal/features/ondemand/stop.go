@@ -3,11 +3,11 @@ package ondemand
 import "time"
 
 const (
-	// mayReturn is how long a failed node may still use an upstream, on the other side of a split. Until then nothing is
-	// stopped.
+	// mayReturn is how long nothing is stopped after a node fails, in case that node is only partitioned and still uses
+	// an upstream.
 	mayReturn = 10 * time.Minute
 
-	askUseAgain = time.Minute // if a node has not answered, at the latest
+	askUseAgain = time.Minute // the longest wait before the next round if a node has not answered
 
 	// lookAgain is the longest time between two probes of a stopped upstream, which find out whether it was started by
 	// other means.
@@ -16,7 +16,7 @@ const (
 
 // stop decides when the responsible node makes the call that stops an upstream.
 type stop struct {
-	dueAt      time.Time // of the next round; zero before the first call of isDue
+	dueAt      time.Time // when the next round is due; zero before the first call of isDue
 	inRound    bool
 	isStopping bool // nodes hold their requests for this round, and no start may be called
 	isWanted   bool // a node has asked for the start meanwhile
@@ -43,8 +43,8 @@ func (s *stop) endRound(next time.Time) {
 
 // use is what a node says about its use of an upstream.
 type use struct {
-	UsedMS int64 `json:"used_ms"` // how long ago
-	Rests  bool  `json:"rests"`   // it sends no more requests there before it has asked for the start
+	UsedMS int64 `json:"used_ms"` // milliseconds since the last use
+	Rests  bool  `json:"rests"`   // the node sends no more requests there until it has asked for the start
 }
 
 // untilIdle returns how long it takes at least until no node has used the upstream for idle. It is zero if that is

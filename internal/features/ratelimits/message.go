@@ -73,7 +73,7 @@ const (
 
 	// An entry can be two bytes long, but takes far more memory and time, so their number is bounded too.
 	maxDescriptors = 1024
-	maxEntries     = 256 // of one descriptor
+	maxEntries     = 256 // entries in one descriptor
 
 	maxCost = 1 << 40 // the largest burst
 )

@@ -76,7 +76,8 @@ type descriptorLimit struct {
 // in Envoy's own service, each descriptor is counted, whatever the decision on the others is.
 func decideCall(x *exchange.Exchange, limiter filter.Limiter, request *Request) (statuses []Status, retryAfter string) {
 	limits := findLimits(x, limiter, request)
-	for i := range limits { // before any wait, so that all home nodes are asked at the same time
+	// All limits are asked before any wait, so that their home nodes are asked at the same time.
+	for i := range limits {
 		if l := &limits[i]; l.Limit != nil && len(l.Quotas) > 0 {
 			ask := quota.Ask{
 				Limit:  l.Quotas[0],
@@ -116,7 +117,7 @@ func decideCall(x *exchange.Exchange, limiter filter.Limiter, request *Request) 
 func findLimits(x *exchange.Exchange, limiter filter.Limiter, request *Request) []descriptorLimit {
 	limits := make([]descriptorLimit, len(request.Descriptors))
 	replaced := map[string]bool{}
-	subject := x.Scratch.LimitSubject // not stored back, because a value can have megabytes
+	subject := x.Scratch.LimitSubject // the buffer is not stored back, because a value can have megabytes
 	for i := range limits {
 		l := &limits[i]
 		l.Limit, subject = x.Rule.Table.Descriptors.Find(request.Domain, request.Descriptors[i].Entries, subject[:0])

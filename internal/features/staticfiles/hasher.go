@@ -31,7 +31,7 @@ type hasher struct {
 	queue chan *digest
 
 	mu      sync.Mutex
-	digests map[fileID]*digest // of the latest version of each file
+	digests map[fileID]*digest // the digest of each file's latest version
 }
 
 type fileID struct{ device, inode uint64 }

@@ -15,7 +15,7 @@ const freeBody = 4 << 10
 // labels are what the headers of a response say besides the file's validators. They depend on the route and the request.
 type labels struct {
 	mediaType          string
-	encoding           string // of a compressed file, or empty
+	encoding           string // the encoding of a compressed file, or empty
 	immutable, private bool
 	variesByEncoding   bool
 	isFallback         bool

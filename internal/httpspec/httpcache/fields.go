@@ -49,7 +49,7 @@ func isEndToEnd(f *message.Field) bool {
 
 // Without returns a new list that lacks the headers with the given lower-case names.
 func Without(fields []message.Field, names ...string) []message.Field {
-	const room = 4 // for the headers that callers add
+	const room = 4 // room for the headers that callers add
 	kept := make([]message.Field, 0, len(fields)+room)
 	for i := range fields {
 		if !isOneOf(&fields[i], names...) {

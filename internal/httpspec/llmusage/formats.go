@@ -10,17 +10,19 @@ const ExpectedOutput = 1000
 type object uint8
 
 const (
-	otherObject    object = iota
-	eventObject           // the whole response, or one event of a stream
-	responseObject        // has a usage: "response" of OpenAI, "interaction" of Gemini, "x_groq", "meta" of Cohere, or a choice of Moonshot
-	messageObject         // "message" in the first event of Anthropic's stream
+	otherObject object = iota
+	eventObject        // the whole response, or one event of a stream
+	// responseObject has a usage. It is "response" of OpenAI, "interaction" of Gemini, "x_groq", "meta" of Cohere, or a
+	// choice of Moonshot.
+	responseObject
+	messageObject // "message" in the first event of Anthropic's stream
 	usageObject
 	earlyUsageObject // the usage in a messageObject, which is sent before the output exists
 	choicesArray
-	iterationsArray // in a usage of Anthropic
+	iterationsArray // the iterations in a usage of Anthropic
 	iterationObject
 	detailsObject // the details of the input in a usage of OpenAI
-	timingsObject // of llama.cpp
+	timingsObject // the timings of llama.cpp
 )
 
 // deepestObject is the depth of the deepest object that has counts.

@@ -35,14 +35,14 @@ type parameters struct {
 	models    int   // how many keys name a model
 	maxTokens int64 // zero if the request sets no bound
 	choices   int64 // how many outputs each prompt gets, or zero for one
-	prompts   int64 // in a list of prompts
+	prompts   int64 // how many prompts a list of prompts has
 	hasWork   bool  // there is a key other than metadata and the items of a conversation
 
 	isStream     bool
 	wantsUsage   bool
 	end          int64 // the offset of the closing brace
 	optionsEdit  Edit  // sets include_usage in the existing stream_options
-	optionsCount int   // of the keys in stream_options
+	optionsCount int   // the number of keys in stream_options
 }
 
 // Edit replaces the bytes from Start up to End of a body with Text.

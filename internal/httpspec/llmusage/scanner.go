@@ -16,7 +16,8 @@ type Scanner struct {
 	isInLine  bool // the current line has more than a carriage return
 	isCounted bool // the current server-sent event is included in events
 
-	depth   int                   // of the open objects and arrays, without an array around all events
+	// depth counts the open objects and arrays, except for an array around all events.
+	depth   int
 	objects [deepestObject]object // the open objects, by depth - 1
 
 	text    [longestModel]byte // the beginning of the last string
@@ -38,7 +39,7 @@ type findings struct {
 	// The last of these strings has this key, and begins and ends that many bytes before the end of the piece.
 	key        key
 	start, end int
-	openedAt   int // the same as start, for the current string
+	openedAt   int // like start, but for the current string
 }
 
 type state uint8
@@ -49,7 +50,7 @@ const (
 	inJSON
 	inString
 	inEscape
-	inNumber // of a known key
+	inNumber // the number that is the value of a known key
 )
 
 // Scan reads the next piece of the body. It does not keep the piece.
@@ -293,7 +294,7 @@ func (s *Scanner) scanEscape(c byte) int {
 	if c == '\n' {
 		return 0
 	}
-	if c != 'u' { // its four digits count as one token
+	if c != 'u' { // the four digits after \u count as one token
 		s.addOutput(s.key, 1)
 	}
 	if c != '/' { // some encoders escape the slash in a model's name, but no known key has an escape

@@ -11,7 +11,7 @@ type template struct {
 	event  [longestTemplate]byte // from the opening brace to the empty line
 	size   int
 	textAt int
-	key    key // of the text
+	key    key // the key of the text
 }
 
 // set makes the template from the parts of an event before and after its text. It ignores an event that is too long.

@@ -24,9 +24,9 @@ type yielder struct {
 	polls   *netpoll.Waiter
 	started time.Time
 
-	// As time since started.
+	// These times are measured from started.
 	last atomic.Int64 // when a goroutine has last yielded
-	next atomic.Int64 // when one is to yield again
+	next atomic.Int64 // when a goroutine has to yield again
 }
 
 // Enable turns Yield on for the process, if it has one processor, until disable is called. It is for the program to call:
@@ -57,7 +57,8 @@ func Yield() {
 	y.polls.Wait()
 	runtime.Gosched()
 	now := y.now()
-	waited := now - y.last.Load() // not for the steps of others: else each would take longer than the one before
+	// The wait excludes the steps of other goroutines. Otherwise each step would take longer than the step before.
+	waited := now - y.last.Load()
 	y.next.Store(now + max(int64(minStep), waited/2))
 }
 

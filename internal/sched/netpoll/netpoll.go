@@ -14,7 +14,7 @@ import (
 type Waiter struct {
 	sender   int // descriptor
 	receiver *os.File
-	raw      syscall.RawConn // of receiver
+	raw      syscall.RawConn // the raw connection of receiver
 }
 
 // NewWaiter returns an error if the system has no two descriptors left.

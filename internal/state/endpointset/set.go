@@ -19,8 +19,8 @@ import (
 
 // Bounds of a set.
 const (
-	MaxAddresses = 5000 // of one region
-	maxName      = 253  // bytes, as of a host name
+	MaxAddresses = 5000 // addresses in one region
+	maxName      = 253  // bytes, as for a host name
 	maxRegion    = 128  // bytes
 )
 
@@ -56,7 +56,7 @@ func (a Address) compare(b Address) int {
 
 // Part is what a set has in one region.
 type Part struct {
-	Region    string    // of the node that took the addresses
+	Region    string    // the region of the node that took the addresses
 	Addresses []Address // sorted, each once
 	Source    string    // the program that wrote it; empty = a person, or nobody in particular
 

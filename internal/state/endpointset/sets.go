@@ -94,7 +94,7 @@ func (s *Sets) update(name, region string) {
 	parts := slices.DeleteFunc(slices.Clone(s.parts[name]), func(p Part) bool { return p.Region == region })
 	key := Key(name, region)
 	if v, _, ok := s.values.Find(key); ok {
-		if p, err := decode(key, v.Content); err == nil { // it was checked
+		if p, err := decode(key, v.Content); err == nil { // the value was checked before it was stored
 			p.Source = v.Source
 			parts = append(parts, p)
 		}

@@ -100,7 +100,7 @@ type Bounds struct {
 	Entries int
 	Key     int // bytes
 	Content int // bytes of a value
-	Bytes   int // of all values together
+	Bytes   int // bytes of all values together
 
 	MinGroups int // as in crdt.Bounds
 }

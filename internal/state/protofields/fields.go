@@ -16,8 +16,8 @@ var ErrMalformed = errors.New("malformed")
 type Field struct {
 	Num    protowire.Number
 	Type   protowire.Type
-	Number uint64 // of a varint, fixed32 or fixed64
-	Bytes  []byte // of a string, bytes or message; shares memory with the message
+	Number uint64 // the value of a varint, fixed32 or fixed64
+	Bytes  []byte // the value of a string, bytes or message; shares memory with the message
 	Raw    []byte // the whole field as encoded, to forward one that this version does not know
 }
 

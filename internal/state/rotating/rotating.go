@@ -28,7 +28,7 @@ import (
 
 const (
 	rotateAfter = 24 * time.Hour
-	spread      = time.Hour       // of the nodes' rotation times, so that usually only one node adds a key
+	spread      = time.Hour       // spreads the nodes' rotation times, so that usually only one node adds a key
 	settleTime  = time.Minute     // a new key has reached all nodes by then
 	sealFor     = 2 * rotateAfter // an older key only opens data
 
@@ -46,8 +46,8 @@ var (
 
 // Config describes a set of keys.
 type Config struct {
-	Name     string        // of the replicated state
-	File     string        // in the data directory; if it is empty, the keys are only kept in memory
+	Name     string        // the name of the replicated state
+	File     string        // a file in the data directory; if empty, the keys are only kept in memory
 	Lifetime time.Duration // for how long sealed data can be opened, at least
 	Now      func() time.Time
 	Push     func(state string) // sends the changes of a state to the other nodes

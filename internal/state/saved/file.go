@@ -40,7 +40,7 @@ type Keyring interface {
 
 // Content connects a File with the state that it saves.
 type Content struct {
-	Name     string // of the file in the data directory
+	Name     string // the name of the file in the data directory
 	Snapshot func() []byte
 	Restore  func(snapshot []byte) error
 
@@ -205,7 +205,8 @@ func (f *File) Save() error {
 	if f.parts != nil {
 		return f.saveParts()
 	}
-	digest := f.digest() // before the snapshot, which may be newer
+	// The digest is taken before the snapshot, which may be newer.
+	digest := f.digest()
 	if digest != nil && bytes.Equal(digest, f.saved) && f.key == f.primaryKey() {
 		return nil
 	}

@@ -146,7 +146,7 @@ func (f *File) listParts() ([]int, error) {
 // openParts restores the state from all parts. A part that cannot be read is set aside, and the other parts still count. The
 // caller holds f.mu.
 func (f *File) openParts() {
-	f.key = f.primaryKey() // until restoreFile finds another key
+	f.key = f.primaryKey() // the primary key applies until restoreFile finds another key
 	numbers, err := f.listParts()
 	if err != nil {
 		f.node.Dir.SetAside(folderOf(f.content.Name), err)

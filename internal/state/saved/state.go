@@ -80,7 +80,8 @@ func (s *State) Await(hasArrived func() bool) error {
 	timeout := time.NewTimer(arrivalTimeout)
 	defer timeout.Stop()
 	for {
-		merged := s.nextMerge() // before the check, so that no merge is missed
+		// Subscribe before the check, so that no merge is missed.
+		merged := s.nextMerge()
 		if hasArrived() {
 			return nil
 		}

@@ -28,8 +28,8 @@ const (
 // A request that was sent is never repeated.
 type clients struct {
 	http    *http.Client
-	total   *tally                // of all requests but those of a flood
-	current atomic.Pointer[tally] // of those that end now
+	total   *tally                // counts all requests except those of a flood
+	current atomic.Pointer[tally] // counts the requests that end now
 
 	mu    sync.Mutex // guards the rest
 	nodes []*target
@@ -42,7 +42,7 @@ type target struct {
 	listen       api.Listen
 	admin        *api.Client
 	killed       atomic.Bool
-	down         atomic.Bool // not ready
+	down         atomic.Bool // the node is not ready
 }
 
 func newClients() *clients {

@@ -14,8 +14,8 @@ import (
 
 // Config has the settings of a demo.
 type Config struct {
-	For   time.Duration // ends it; 0 = it runs until the context ends
-	Every time.Duration // prints the state of all nodes so often; 0 = never
+	For   time.Duration // how long the demo runs; if zero, it runs until the context ends
+	Every time.Duration // how often the state of all nodes is printed; if zero, it never is
 	Rate  int           // requests/s to the whole mesh
 
 	Command  string // how the user calls this program

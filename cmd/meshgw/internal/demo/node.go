@@ -42,11 +42,11 @@ func (p program) run(args ...string) error {
 // node is a process that runs a node of the mesh.
 type node struct {
 	name, region string
-	dir          string // of the demo, shared by all nodes
+	dir          string // the demo's directory, which all nodes share
 
 	process *exec.Cmd
 	ended   chan struct{} // closed when the process has ended
-	target  *target       // as clients know it; a new one for each process
+	target  *target       // the node as clients know it; each process gets a new target
 }
 
 func (n *node) path(suffix string) string { return filepath.Join(n.dir, n.name+suffix) }

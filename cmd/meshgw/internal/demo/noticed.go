@@ -16,7 +16,7 @@ const (
 	limited          // refused, because the tenant has used up its limit
 	cut              // under way at a process when it was killed
 	errored          // status 500 from a service that the demo has broken
-	failed           // for any other reason
+	failed           // failed for any other reason
 )
 
 // judge says what a client notices. If there is no response, status is 0. killed says
@@ -40,9 +40,9 @@ func judge(status int, killed bool) outcome {
 type noticed struct {
 	requests, limited, cut, errored, failed int
 
-	slowest time.Duration // response
-	late    time.Duration // at most, of this process: how busy the machine is
-	reason  string        // of the last failure
+	slowest time.Duration // the time of the slowest response
+	late    time.Duration // the longest delay of this process, which shows how busy the machine is
+	reason  string        // the reason for the last failure
 }
 
 // plus returns what was noticed in both times together.

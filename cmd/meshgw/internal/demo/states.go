@@ -47,6 +47,6 @@ func stateTable(states []api.Status, traffic api.Traffic) string {
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%.0f\t%.0f\t%.1f ms\n",
 			s.Node.Name, s.Node.Region, s.Node.State, s.Held("all", 0).Held, s.Routes.Version, r.RPS, r.Errors, r.P50)
 	}
-	_ = t.Flush() // to a string
+	_ = t.Flush() // a strings.Builder does not fail
 	return b.String()
 }

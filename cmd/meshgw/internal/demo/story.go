@@ -13,22 +13,22 @@ import (
 )
 
 const (
-	calm     = 3 * time.Second // before anything breaks, for comparison
-	watching = 5 * time.Second // what clients notice of a fault
-	lingers  = 5 * time.Second // a fault after that, so that one can look at it
+	calm     = 3 * time.Second // how long the mesh runs before anything breaks, for comparison
+	watching = 5 * time.Second // how long the demo measures what clients notice of a fault
+	lingers  = 5 * time.Second // how long a fault remains after that, so that the user can look at it
 )
 
 // A scene breaks something, shows what clients notice, and repairs it.
 type scene struct {
-	happens string        // told when it begins
-	fault   string        // its name in the table
+	happens string        // printed when the scene begins
+	fault   string        // the fault's name in the table
 	command string        // shows the fault
-	takes   time.Duration // with the repair, on an idle machine
+	takes   time.Duration // how long the scene and its repair take on an idle machine
 	longer  time.Duration // how much longer than usual the clients are watched
 
 	strike func(context.Context) error
 	repair func(context.Context) error
-	extra  func() string // what else there is to tell; may be nil
+	extra  func() string // returns further text to print; may be nil
 }
 
 // fit returns the scenes for which there is time, in order. One that is too long is left
@@ -274,7 +274,7 @@ func (d *demo) endpointsIn(region string) (all []*endpoint) {
 // The return of a region's traffic takes some time on purpose, so that it is not overrun.
 const (
 	returnTakes  = triedAgain + time.Minute
-	returnWithin = 4 * time.Minute // on a busy machine
+	returnWithin = 4 * time.Minute // the longest that the return may take on a busy machine
 )
 
 // waitReturn waits until the region of n serves all its requests itself.

@@ -96,10 +96,10 @@ type converter struct {
 	notes []kong.Note
 	names objectname.Names
 
-	// Of the domain that is being converted:
+	// These fields describe the domain that is being converted.
 	domain  string
 	ordered bool                // limits with patterns get an order
-	order   int                 // of the latest such limit
+	order   int                 // the order of the latest such limit
 	named   map[string][]string // the names of the limits that have a name in the source
 }
 

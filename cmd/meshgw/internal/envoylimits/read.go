@@ -44,7 +44,7 @@ type descriptor struct {
 	limit      *rateLimit // nil if it has no rate_limit
 	children   []*descriptor
 	metadata   bool
-	ignored    []string // as in document
+	ignored    []string // notes about ignored keys
 
 	shadowMode, quotaMode, shareThreshold, detailedMetric, valueToMetric bool
 }
@@ -128,7 +128,7 @@ func (r *reader) fields(n *yaml.Node, what, keys string, ignored *[]string) fiel
 		r.errorf(n, "expected %s to be a mapping with the keys %s, got %s", what, keys, describe(n))
 		return nil
 	}
-	if err := n.Decode(&all); err != nil { // it resolves merge keys, and finds duplicate keys
+	if err := n.Decode(&all); err != nil { // Decode resolves merge keys, and finds duplicate keys
 		causes := textfile.TypeErrors(err)
 		for _, e := range causes {
 			r.errorf(&yaml.Node{Line: e.Line, Column: e.Column}, "%s", e.Cause)
@@ -287,7 +287,8 @@ func (r *reader) number(f fields, key string) int64 {
 		return 0
 	}
 	value, err := strconv.ParseFloat(strings.TrimSpace(n.Value), 64)
-	if whole, notWhole := strconv.ParseInt(n.Value, 0, 64); notWhole == nil && n.Style == 0 { // such as 0x10, 010 or 1_000
+	// YAML also has integers such as 0x10, 010 or 1_000.
+	if whole, notWhole := strconv.ParseInt(n.Value, 0, 64); notWhole == nil && n.Style == 0 {
 		value = float64(whole)
 		err = nil
 	}

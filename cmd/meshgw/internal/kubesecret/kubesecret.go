@@ -28,7 +28,7 @@ const (
 
 // Cluster is the API server of a cluster, for one namespace.
 type Cluster struct {
-	url    string // of the namespace's secrets
+	url    string // the URL of the namespace's secrets
 	token  string
 	client *http.Client
 }
