@@ -178,8 +178,9 @@ func (r Survey) differingCerts() (all []api.Finding) {
 	compare := func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }
 	for _, key := range slices.SortedFunc(maps.Keys(prints), compare) {
 		if len(prints[key]) > 1 {
+			const format = "%s for %s differs between nodes: %s"
 			all = append(all, api.Finding{
-				What:  fmt.Sprintf("%s for %s differs between nodes: %s", certificateName(key[0]), key[1], describeGroups(prints[key])),
+				What:  fmt.Sprintf(format, certificateName(key[0]), key[1], describeGroups(prints[key])),
 				Nodes: minorityNodes(prints[key]),
 				Next:  renewCommand(key[0]),
 			})
@@ -272,8 +273,9 @@ func (r Survey) overusedKeys() (all []api.Finding) {
 	}
 	for _, key := range primaries.keys {
 		if n := sealed[key]; n >= keyWarning {
+			const format = "the gossip key %s has encrypted %d packets, %d %% of the safe maximum"
 			all = append(all, api.Finding{
-				What:  fmt.Sprintf("the gossip key %s has encrypted %d packets, %d %% of the safe maximum", key, n, n*100/keyLimit),
+				What:  fmt.Sprintf(format, key, n, n*100/keyLimit),
 				Nodes: primaries.nodes[key],
 				Next:  rotateKeys,
 			})

@@ -77,14 +77,16 @@ func revokeMember(node string) string {
 
 // removeSet is for a region that was closed, so its comment names the alternative.
 func removeSet(name, region string) string {
-	return "meshgw endpoint-set remove " + shellQuote(name) + " --region " + shellQuote(region) + " # only if the region will never have nodes again"
+	return "meshgw endpoint-set remove " + shellQuote(name) + " --region " + shellQuote(region) +
+		" # only if the region will never have nodes again"
 }
 
 // testEndpoint sends a request to an endpoint without the gateway. Certificates are not
 // verified, because curl does not know the CA of the upstream.
 func testEndpoint(url string) string {
 	if socket, ok := strings.CutPrefix(url, "unix:"); ok {
-		return "curl -i --max-time 5 --unix-socket " + shellQuote(strings.TrimPrefix(socket, "//")) + " http://localhost/"
+		path := shellQuote(strings.TrimPrefix(socket, "//"))
+		return "curl -i --max-time 5 --unix-socket " + path + " http://localhost/"
 	}
 	if scheme, address, _ := strings.Cut(url, "://"); scheme == "tcp" || scheme == "tls" {
 		return "curl -v --max-time 5 " + shellQuote("telnet://"+address)

@@ -47,7 +47,10 @@ func (r Survey) sources() (notes []api.Finding) {
 			if !s.LastWrite.IsZero() {
 				when = max(0, r.Now.Sub(s.LastWrite)).Round(time.Second).String() + " ago"
 			}
-			notes = append(notes, api.Finding{What: fmt.Sprintf("source %s owns %s, and last wrote %s", s.Name, s.Owns(), when), Next: showStatus})
+			notes = append(notes, api.Finding{
+				What: fmt.Sprintf("source %s owns %s, and last wrote %s", s.Name, s.Owns(), when),
+				Next: showStatus,
+			})
 		}
 	}
 	return notes

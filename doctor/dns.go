@@ -29,7 +29,9 @@ const drainMargin = 5 * time.Second
 // dnsFindings reports the problems of the mesh's DNS zone.
 func (r Survey) dnsFindings() []api.Finding {
 	zones := r.dnsSetting(func(d *DNS) string { return d.Zone })
-	nameServers := r.dnsSetting(func(d *DNS) string { return strings.Join(slices.Sorted(slices.Values(d.NameServers)), ",") })
+	nameServers := r.dnsSetting(func(d *DNS) string {
+		return strings.Join(slices.Sorted(slices.Values(d.NameServers)), ",")
+	})
 	ttls := r.dnsSetting(func(d *DNS) string {
 		if !d.Listens {
 			return "" // only name servers use the TTL
@@ -52,9 +54,17 @@ func (r Survey) dnsNotes() []api.Finding {
 	withZone := r.dnsNodes(func(d *DNS) bool { return d.Zone != "" })
 	switch {
 	case len(public) == 0 && len(withZone) > 0:
-		return []api.Finding{{What: "the DNS zone has no addresses, because no live node has --public-addresses", Nodes: withZone, Next: helpAgent}}
+		return []api.Finding{{
+			What:  "the DNS zone has no addresses, because no live node has --public-addresses",
+			Nodes: withZone,
+			Next:  helpAgent,
+		}}
 	case len(public) > 0 && len(withZone) == 0:
-		return []api.Finding{{What: "the public addresses are not published, because no live node has --dns and --dns-zone", Nodes: public, Next: helpAgent}}
+		return []api.Finding{{
+			What:  "the public addresses are not published, because no live node has --dns and --dns-zone",
+			Nodes: public,
+			Next:  helpAgent,
+		}}
 	}
 	return nil
 }
@@ -85,7 +95,11 @@ func disagreement(subject string, values groups[string]) []api.Finding {
 		parts = append(parts, fmt.Sprintf("%s %s %s", joinSome(nodes), verb(len(nodes), "has", "have"), value))
 		all = append(all, nodes...)
 	}
-	return []api.Finding{{What: "nodes disagree about " + subject + ": " + strings.Join(parts, "; "), Nodes: all, Next: helpAgent}}
+	return []api.Finding{{
+		What:  "nodes disagree about " + subject + ": " + strings.Join(parts, "; "),
+		Nodes: all,
+		Next:  helpAgent,
+	}}
 }
 
 // missingNameServers reports the zones that would not survive the loss of a node.
@@ -98,7 +112,8 @@ func (r Survey) missingNameServers(zones []string) (all []api.Finding) {
 		case len(servers) == 0:
 			what = fmt.Sprintf("the DNS zone %s has no live name server, so clients cannot resolve it: run at least two nodes with --dns", zone)
 		case len(servers) == 1:
-			what = fmt.Sprintf("the DNS zone %s has only one live name server, %s: run at least two nodes with --dns", zone, servers[0])
+			what = fmt.Sprintf("the DNS zone %s has only one live name server, %s: run at least two nodes with --dns",
+				zone, servers[0])
 		case len(listed) == 0:
 			what = fmt.Sprintf("the DNS zone %s lists only one name server, so resolvers may not find the others: add them to --dns-name-servers", zone)
 		default:
@@ -133,7 +148,8 @@ func (r Survey) closedAddresses() (all []api.Finding) {
 			continue
 		}
 		for _, public := range a.DNS.Addresses {
-			if slices.ContainsFunc(a.DNS.Listeners, func(listener netip.Addr) bool { return mayAccept(listener, public) }) {
+			accepts := func(listener netip.Addr) bool { return mayAccept(listener, public) }
+			if slices.ContainsFunc(a.DNS.Listeners, accepts) {
 				continue
 			}
 			family := "IPv6"

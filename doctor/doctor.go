@@ -87,7 +87,8 @@ const maxFindings = 20
 // limitFindings returns at most maxFindings and counts the rest. The result is never nil.
 func limitFindings(all []api.Finding) []api.Finding {
 	if more := len(all) - maxFindings; more > 0 {
-		all = append(all[:maxFindings:maxFindings], api.Finding{What: fmt.Sprintf("and %d more", more), Next: all[maxFindings].Next})
+		rest := api.Finding{What: fmt.Sprintf("and %d more", more), Next: all[maxFindings].Next}
+		all = append(all[:maxFindings:maxFindings], rest)
 	}
 	for i := range all {
 		if all[i].Nodes == nil {

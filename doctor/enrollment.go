@@ -16,7 +16,8 @@ func (r Survey) unfinishedRevocations() []api.Finding {
 		return []string{a.Unfinished.Revoking}
 	})
 	return revoked.findings(func(name string, _ []string) (what, next string) {
-		return fmt.Sprintf("the revocation of %s has not finished, so that node may still have access to the mesh", name), revokeMember(name)
+		const format = "the revocation of %s has not finished, so that node may still have access to the mesh"
+		return fmt.Sprintf(format, name), revokeMember(name)
 	})
 }
 
@@ -36,5 +37,7 @@ func (r Survey) failedRenewals() (all []api.Finding) {
 
 // areEnrolled reports whether all of the named nodes were set up by init or join.
 func (r Survey) areEnrolled(nodes []string) bool {
-	return !slices.ContainsFunc(r.Answers, func(a NodeReport) bool { return !a.Enrolled && slices.Contains(nodes, a.Node) })
+	return !slices.ContainsFunc(r.Answers, func(a NodeReport) bool {
+		return !a.Enrolled && slices.Contains(nodes, a.Node)
+	})
 }

@@ -41,8 +41,9 @@ func (r Survey) smallUDPBuffers() []api.Finding {
 	if len(nodes) == 0 {
 		return nil
 	}
+	const format = "%s: the UDP receive buffer is smaller than %s, so HTTP/3 loses packets under load; set net.core.rmem_max to 7500000 and restart the node"
 	return []api.Finding{{
-		What:  fmt.Sprintf("%s: the UDP receive buffer is smaller than %s, so HTTP/3 loses packets under load; set net.core.rmem_max to 7500000 and restart the node", joinSome(nodes), mebibytes(wantedUDPBuffer)),
+		What:  fmt.Sprintf(format, joinSome(nodes), mebibytes(wantedUDPBuffer)),
 		Nodes: nodes,
 		Next:  showSockets,
 	}}

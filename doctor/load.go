@@ -69,8 +69,9 @@ func (r Survey) load() api.Check {
 	}
 	for _, s := range r.Silent {
 		if s.Status == api.MemberAlive && s.Descriptors >= threshold(Descriptors) {
+			const format = "%s: %.0f %% of its file descriptors were open at its last report; it accepts no new connections"
 			c.Findings = append(c.Findings, api.Finding{
-				What:  fmt.Sprintf("%s: %.0f %% of its file descriptors were open at its last report; it accepts no new connections", s.Name, 100*s.Descriptors),
+				What:  fmt.Sprintf(format, s.Name, 100*s.Descriptors),
 				Nodes: []string{s.Name},
 				Next:  nextForUse(Use{What: Descriptors}),
 			})

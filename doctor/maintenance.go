@@ -17,8 +17,9 @@ func (r Survey) maintenance() []api.Finding {
 	if len(hosts.keys) == 0 {
 		return nil
 	}
+	state := verb(len(hosts.keys), " is in maintenance mode: its", " are in maintenance mode: their")
 	return []api.Finding{{
-		What:  joinSome(hosts.keys) + verb(len(hosts.keys), " is in maintenance mode: its", " are in maintenance mode: their") + " clients get 503",
+		What:  joinSome(hosts.keys) + state + " clients get 503",
 		Nodes: r.nodesWhere(func(a NodeReport) bool { return len(a.Maintenance) > 0 }),
 		Next:  showStatus,
 	}}
@@ -32,8 +33,9 @@ func (r Survey) partialMaintenance() (all []api.Finding) {
 			continue
 		}
 		serving := r.nodesWhere(func(a NodeReport) bool { return !slices.Contains(a.Maintenance, host) })
+		const format = "%s is in maintenance mode, but not at %s. A node lacks the last change"
 		all = append(all, api.Finding{
-			What:  fmt.Sprintf("%s is in maintenance mode, but not at %s. A node lacks the last change", host, joinSome(serving)),
+			What:  fmt.Sprintf(format, host, joinSome(serving)),
 			Next:  showStatus,
 			Nodes: serving,
 		})

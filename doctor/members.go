@@ -77,11 +77,14 @@ func (r Survey) lostMember(name string, reporters []string) api.Finding {
 	})
 	switch successor := r.successor(name); {
 	case successor != "":
-		found.What = fmt.Sprintf("%s has failed, and %s runs at its address: remove %s if it was renamed or replaced", name, successor, name)
+		found.What = fmt.Sprintf("%s has failed, and %s runs at its address: remove %s if it was renamed or replaced",
+			name, successor, name)
 	case len(refused) > 0:
-		found.What = fmt.Sprintf("%s has failed%s: start it again, or remove it if it will not come back", name, r.reporters(reporters, name))
+		found.What = fmt.Sprintf("%s has failed%s: start it again, or remove it if it will not come back",
+			name, r.reporters(reporters, name))
 	default:
-		found.What = fmt.Sprintf("%s has failed or is unreachable%s: check its machine and the network to it", name, r.reporters(reporters, name))
+		found.What = fmt.Sprintf("%s has failed or is unreachable%s: check its machine and the network to it",
+			name, r.reporters(reporters, name))
 		found.Next = removeUnreachable(name)
 	}
 	return found
@@ -177,8 +180,9 @@ func (r Survey) busyMembers(lost *groups[string]) (busy []api.Finding) {
 		if !r.responded(name) || len(r.aliveFor(name)) > 0 {
 			return false
 		}
+		const format = "%s responds, but too slowly for gossip%s: its machine is busy, or UDP packets are lost"
 		busy = append(busy, api.Finding{
-			What:  fmt.Sprintf("%s responds, but too slowly for gossip%s: its machine is busy, or UDP packets are lost", name, r.reporters(lost.nodes[name], name)),
+			What:  fmt.Sprintf(format, name, r.reporters(lost.nodes[name], name)),
 			Nodes: []string{name},
 			Since: lost.since[name],
 			Next:  showTop,
@@ -201,7 +205,9 @@ func (r Survey) reporters(nodes []string, member string) string {
 // aliveFor returns the nodes that see a member alive.
 func (r Survey) aliveFor(name string) []string {
 	return r.nodesWhere(func(a NodeReport) bool {
-		return slices.ContainsFunc(a.Members, func(m Member) bool { return m.Name == name && m.Status == api.MemberAlive })
+		return slices.ContainsFunc(a.Members, func(m Member) bool {
+			return m.Name == name && m.Status == api.MemberAlive
+		})
 	})
 }
 
@@ -226,15 +232,17 @@ func (r Survey) partition(lost groups[string]) (all []api.Finding, explained map
 		}
 	}
 	if len(isolated) > 0 {
+		const format = "%s %s less than half of the mesh: probably a network partition"
 		all = append(all, api.Finding{
-			What:  fmt.Sprintf("%s %s less than half of the mesh: probably a network partition", joinSome(isolated), verb(len(isolated), "reaches", "reach")),
+			What:  fmt.Sprintf(format, joinSome(isolated), verb(len(isolated), "reaches", "reach")),
 			Nodes: isolated,
 			Next:  showStatus,
 		})
 	}
 	for _, region := range slices.Sorted(maps.Keys(gone)) {
 		if gone[region] == regions[region] && gone[region] > 1 {
-			found := api.Finding{What: fmt.Sprintf("all %d nodes of region %s are unreachable: probably a network partition", gone[region], region), Next: showStatus}
+			const format = "all %d nodes of region %s are unreachable: probably a network partition"
+			found := api.Finding{What: fmt.Sprintf(format, gone[region], region), Next: showStatus}
 			for _, name := range lost.keys {
 				since := lost.since[name]
 				if in[name] == region {
@@ -251,8 +259,9 @@ func (r Survey) partition(lost groups[string]) (all []api.Finding, explained map
 	for _, name := range lost.keys { // failed for some nodes, alive for others
 		if alive := r.aliveFor(name); len(alive) > 0 {
 			explained[name] = true
+			const format = "%s is alive according to %s, but failed according to %s: probably a network partition"
 			all = append(all, api.Finding{
-				What:  fmt.Sprintf("%s is alive according to %s, but failed according to %s: probably a network partition", name, joinSome(alive), joinSome(lost.nodes[name])),
+				What:  fmt.Sprintf(format, name, joinSome(alive), joinSome(lost.nodes[name])),
 				Nodes: []string{name},
 				Since: lost.since[name],
 				Next:  showStatus,
@@ -311,8 +320,9 @@ func strayFindings(strays groups[Stray]) (all []api.Finding) {
 		if err != nil {
 			continue
 		}
+		const format = "%s advertises the address %s, where %s cannot reach it; its packets come from %s"
 		finding := api.Finding{
-			What: fmt.Sprintf("%s advertises the address %s, where %s cannot reach it; its packets come from %s", s.Name, s.Address, joinSome(by), s.From) +
+			What: fmt.Sprintf(format, s.Name, s.Address, joinSome(by), s.From) +
 				": start it with --advertise " + net.JoinHostPort(s.From, port),
 			Nodes: []string{s.Name},
 			Next:  onNode(s.Name, showListeners),
@@ -332,7 +342,9 @@ func (r Survey) reached(name string) bool {
 }
 
 func (a NodeReport) reaches(name string) bool {
-	return slices.ContainsFunc(a.Members, func(m Member) bool { return m.Name == name && m.Status == api.MemberAlive && m.Reached })
+	return slices.ContainsFunc(a.Members, func(m Member) bool {
+		return m.Name == name && m.Status == api.MemberAlive && m.Reached
+	})
 }
 
 // links reports pairs of live nodes that lose packets to each other, each pair once.
@@ -383,8 +395,9 @@ func (r Survey) mergeLinks(links []api.Finding) []api.Finding {
 			return !slices.Contains(f.Nodes, a.Node) || !strings.Contains(f.What, "each other")
 		})
 		if len(links) > 1 && len(links) == len(r.Answers)-1 && !others {
+			const format = "UDP packets between %s and all other nodes do not arrive, though it responds over TCP"
 			return []api.Finding{{
-				What:  fmt.Sprintf("UDP packets between %s and all other nodes do not arrive, though it responds over TCP", a.Node),
+				What:  fmt.Sprintf(format, a.Node),
 				Nodes: []string{a.Node},
 				Next:  links[0].Next,
 			}}
@@ -400,7 +413,8 @@ func (r Survey) isUnreachable(name string) bool {
 }
 
 func oneWayText(from, to string) string {
-	return fmt.Sprintf("packets from %s do not reach %s, but packets from %s reach %s: the link works only one way", from, to, to, from)
+	return fmt.Sprintf("packets from %s do not reach %s, but packets from %s reach %s: the link works only one way",
+		from, to, to, from)
 }
 
 // clocks reports clocks that differ from that of r.Node by more than maxSkew, even if the
@@ -434,8 +448,9 @@ func (r Survey) clocks() (all []api.Finding) {
 }
 
 func wrongClock(node string, off time.Duration, others string) api.Finding {
+	skew := off.Abs().Round(100 * time.Millisecond)
 	return api.Finding{
-		What:  fmt.Sprintf("the clock of %s is %v %s %s", node, off.Abs().Round(100*time.Millisecond), aheadOf(off), others),
+		What:  fmt.Sprintf("the clock of %s is %v %s %s", node, skew, aheadOf(off), others),
 		Nodes: []string{node},
 		Next:  onNode(node, showClock),
 	}

@@ -42,7 +42,10 @@ func (r Survey) onDemandFindings() []api.Finding {
 		all = append(all, r.unreachableCA("no certificate on demand can be issued or renewed")...)
 	}
 	for _, fault := range c.Faults() {
-		all = append(all, api.Finding{What: fault, Next: reloadFiles + " # after you have fixed the cause; retries failed requests immediately"})
+		all = append(all, api.Finding{
+			What: fault,
+			Next: reloadFiles + " # after you have fixed the cause; retries failed requests immediately",
+		})
 	}
 	var what string
 	switch {
@@ -60,7 +63,9 @@ func (r Survey) onDemandFindings() []api.Finding {
 
 // reachesCA reports whether a node with names on demand can reach the CA.
 func (r Survey) reachesCA() bool {
-	return slices.ContainsFunc(r.Answers, func(a NodeReport) bool { return a.OnDemandNames != nil && a.CAUnreachable == "" })
+	return slices.ContainsFunc(r.Answers, func(a NodeReport) bool {
+		return a.OnDemandNames != nil && a.CAUnreachable == ""
+	})
 }
 
 // unreachableCA describes the nodes that cannot reach the CA, with the given consequence.
@@ -94,7 +99,10 @@ func (r Survey) onDemandNotes() []api.Finding {
 	if c.Failed == 0 && !c.Throttled && !allRefused {
 		return nil
 	}
-	return []api.Finding{{What: "certificates on demand: " + c.Text() + firstExample(c), Next: showStatus + " # lists some of the failed names"}}
+	return []api.Finding{{
+		What: "certificates on demand: " + c.Text() + firstExample(c),
+		Next: showStatus + " # lists some of the failed names",
+	}}
 }
 
 func mostFail(c *api.OnDemandCertificates) bool {

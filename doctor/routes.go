@@ -19,11 +19,14 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 	version, digest, holders := r.newest()
 	c.Summary = fmt.Sprintf("%s on version %d %s", plural(holders, "node"), version, short(digest))
 	if holders < len(r.Answers) {
-		c.Summary = fmt.Sprintf("%d of %s on version %d %s", holders, plural(len(r.Answers), "node"), version, short(digest))
+		c.Summary = fmt.Sprintf("%d of %s on version %d %s",
+			holders, plural(len(r.Answers), "node"), version, short(digest))
 	}
 	for _, lag := range r.laggingNodes(version, digest) {
+		behind := plural(int(lag.VersionsBehind), "version")
+		const format = "%s is on version %d %s, %s behind: %s"
 		c.Findings = append(c.Findings, api.Finding{
-			What:  fmt.Sprintf("%s is on version %d %s, %s behind: %s", lag.Name, lag.RoutesVersion, short(lag.RoutesDigest), plural(int(lag.VersionsBehind), "version"), lag.Reason),
+			What:  fmt.Sprintf(format, lag.Name, lag.RoutesVersion, short(lag.RoutesDigest), behind, lag.Reason),
 			Nodes: []string{lag.Name},
 			Since: lag.Since,
 			Next:  showDrift,
@@ -49,7 +52,8 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 		return p.Text(), commandFor(p, nodes[0])
 	})...)
 	c.Findings = append(c.Findings, conflicts.findings(func(n int, _ []string) (what, next string) {
-		return plural(n, "edit") + " " + verb(n, "was", "were") + " overwritten by concurrent edits: apply these objects again", showHistory
+		const advice = " overwritten by concurrent edits: apply these objects again"
+		return plural(n, "edit") + " " + verb(n, "was", "were") + advice, showHistory
 	})...)
 	return c
 }
@@ -57,7 +61,9 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 // featureProblems reports the failures of features whose routes are still served.
 func (r Survey) featureProblems() []api.Finding {
 	found := grouped(r, func(a NodeReport) []string { return a.FeatureProblems })
-	return found.findings(func(problem string, nodes []string) (what, next string) { return problem, onNode(nodes[0], showStatus) })
+	return found.findings(func(problem string, nodes []string) (what, next string) {
+		return problem, onNode(nodes[0], showStatus)
+	})
 }
 
 // isSetting reports whether p is a setting that the release of a node does not know. Clients get the same from

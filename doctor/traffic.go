@@ -108,7 +108,8 @@ func (p routeVolume) anomaly() string {
 		return fmt.Sprintf("%.1f %ss/s, %.1f times the usual %.1f", p.now/windowSeconds, unit(p.isTCP),
 			p.now/max(p.usualBusy, 1), p.usualBusy/windowSeconds)
 	case p.now < p.usual/2 && p.usual-p.now > spread(p.usual):
-		return fmt.Sprintf("%.1f %ss/s instead of the usual %.1f", p.now/windowSeconds, unit(p.isTCP), p.usual/windowSeconds)
+		return fmt.Sprintf("%.1f %ss/s instead of the usual %.1f",
+			p.now/windowSeconds, unit(p.isTCP), p.usual/windowSeconds)
 	}
 	return ""
 }

@@ -17,10 +17,15 @@ func (r Survey) trial() []api.Finding {
 	if running == nil {
 		return nil
 	}
-	notes := []api.Finding{{What: fmt.Sprintf("trial %s is running: %.4g %% of the clients get a new table", running.ID, 100*running.Share), Next: showTrial}}
+	what := fmt.Sprintf("trial %s is running: %.4g %% of the clients get a new table", running.ID, 100*running.Share)
+	notes := []api.Finding{{What: what, Next: showTrial}}
 	for _, n := range running.Nodes {
 		if !n.Holds {
-			notes = append(notes, api.Finding{What: n.Node + " serves only the old table: " + n.Reason, Nodes: []string{n.Node}, Next: showTrial})
+			notes = append(notes, api.Finding{
+				What:  n.Node + " serves only the old table: " + n.Reason,
+				Nodes: []string{n.Node},
+				Next:  showTrial,
+			})
 		}
 	}
 	return notes

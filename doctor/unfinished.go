@@ -98,8 +98,9 @@ func (r Survey) forgottenDrains() (all []api.Finding) {
 		if u.DrainedBy != "" {
 			by = " by " + u.DrainedBy
 		}
+		const format = "%s has been drained%s for %s and gets no new requests"
 		all = append(all, api.Finding{
-			What:  fmt.Sprintf("%s has been drained%s for %s and gets no new requests", a.Node, by, formatDuration(a.Clock.Sub(u.DrainedSince))),
+			What:  fmt.Sprintf(format, a.Node, by, formatDuration(a.Clock.Sub(u.DrainedSince))),
 			Nodes: []string{a.Node},
 			Since: u.DrainedSince,
 			Next:  undrain(a.Node),
@@ -127,8 +128,9 @@ func (r Survey) keptDrains() (all []api.Finding) {
 func (r Survey) frozenDisks() (all []api.Finding) {
 	for _, a := range r.Answers {
 		if f := a.Unfinished.Frozen; f != nil {
+			const format = "the disk of %s is frozen or very slow: a write to %s has not finished, so the node cannot save changes"
 			all = append(all, api.Finding{
-				What:  fmt.Sprintf("the disk of %s is frozen or very slow: a write to %s has not finished, so the node cannot save changes", a.Node, f.Dir),
+				What:  fmt.Sprintf(format, a.Node, f.Dir),
 				Nodes: []string{a.Node},
 				Since: f.Since,
 				Next:  onNode(a.Node, showMount(f.Dir)),
@@ -250,8 +252,9 @@ func (r Survey) unreachedSeeds() (all []api.Finding) {
 	var lost groups[SeedLost]
 	for _, a := range r.Answers {
 		if why := a.Unfinished.AwaitsRoutes; why != "" {
+			const format = "%s has no routes yet and answers all requests with 503: %s. In a new mesh, start the other nodes or apply the first routes"
 			all = append(all, api.Finding{
-				What:  fmt.Sprintf("%s has no routes yet and answers all requests with 503: %s. In a new mesh, start the other nodes or apply the first routes", a.Node, why),
+				What:  fmt.Sprintf(format, a.Node, why),
 				Nodes: []string{a.Node},
 				Next:  fixSeeds,
 			})
@@ -262,7 +265,8 @@ func (r Survey) unreachedSeeds() (all []api.Finding) {
 		}
 	}
 	return append(all, lost.findings(func(s SeedLost, nodes []string) (what, next string) {
-		return fmt.Sprintf("the seed address %s has never been reached by %s: %s", s.Seed, joinSome(nodes), s.Reason), showStatus
+		const format = "the seed address %s has never been reached by %s: %s"
+		return fmt.Sprintf(format, s.Seed, joinSome(nodes), s.Reason), showStatus
 	})...)
 }
 
@@ -325,8 +329,9 @@ func (r Survey) keyMismatches() (all []api.Finding, members map[string]bool) {
 			}
 			why += ": stop or block a revoked node, and let any other node join again with a new token"
 		}
+		const format = "%s and %s reject each other, because %s"
 		all = append(all, api.Finding{
-			What:  fmt.Sprintf("%s and %s reject each other, because %s", joinSome(strangers.nodes[key]), joinSome(by), why),
+			What:  fmt.Sprintf(format, joinSome(strangers.nodes[key]), joinSome(by), why),
 			Nodes: by,
 			Since: strangers.since[key],
 			Next:  next,

@@ -146,8 +146,9 @@ func (all *upstreamReports) overloaded() (found []api.Finding) {
 		if !all.serves(name) {
 			why = "it has no endpoints"
 		}
+		const format = "%s: %.0f %% of the %ss are rejected, because %s"
 		found = append(found, api.Finding{
-			What:     fmt.Sprintf("%s: %.0f %% of the %ss are rejected, because %s", name, 100*all.share[name], unit(all.tcp[name]), why),
+			What:     fmt.Sprintf(format, name, 100*all.share[name], unit(all.tcp[name]), why),
 			Nodes:    all.refused.nodes[name],
 			Next:     showUpstream(name),
 			Requests: failuresOf(name),
@@ -209,7 +210,8 @@ func (all *upstreamReports) down() (found []api.Finding) {
 		}
 		slices.Sort(f.Nodes)
 		f.Nodes = slices.Compact(f.Nodes)
-		f.What = fmt.Sprintf("%s has no healthy endpoint%s: %s", at.upstream, inRegion(at.region), joinSome(all.byCause(endpoints)))
+		f.What = fmt.Sprintf("%s has no healthy endpoint%s: %s",
+			at.upstream, inRegion(at.region), joinSome(all.byCause(endpoints)))
 		if share := all.share[at.upstream]; share > 0 && all.isGone(at.upstream) {
 			f.What += fmt.Sprintf("; %.0f %% of the %ss are rejected", 100*share, unit(all.tcp[at.upstream]))
 		}
@@ -245,8 +247,9 @@ func (all *upstreamReports) outOfService() (found []api.Finding) {
 		if all.isDown(s.place()) {
 			continue
 		}
+		causes := joinSome(all.causes[s])
 		found = append(found, api.Finding{
-			What:     fmt.Sprintf("%s%s: %s is unhealthy: %s", s.upstream, inRegion(s.region), s.url, joinSome(all.causes[s])),
+			What:     fmt.Sprintf("%s%s: %s is unhealthy: %s", s.upstream, inRegion(s.region), s.url, causes),
 			Nodes:    all.out.nodes[s],
 			Since:    all.out.since[s],
 			Next:     all.test(s),
@@ -259,7 +262,8 @@ func (all *upstreamReports) outOfService() (found []api.Finding) {
 // test returns the command that tests an endpoint. It prefers a node of the endpoint's region, because the address
 // may be unreachable from other regions, or belong to another machine there.
 func (all *upstreamReports) test(s unhealthyEndpoint) string {
-	if scheme, _, _ := strings.Cut(s.url, ":"); strings.Contains(scheme, "+") { // an endpoint set or an SRV name is no address
+	// An endpoint set or an SRV name is no address.
+	if scheme, _, _ := strings.Cut(s.url, ":"); strings.Contains(scheme, "+") {
 		return showUpstream(s.upstream)
 	}
 	nodes := slices.Concat(all.out.nodes[s], slices.Sorted(maps.Keys(all.regions)))
@@ -324,9 +328,9 @@ func (r Survey) withoutChecks() []api.Finding {
 	if len(sorted) > 1 {
 		verb = "have"
 	}
+	const format = "%s %s several endpoints and no health check, so requests wait at a hung endpoint until they time out: add health_check to the upstream"
 	return []api.Finding{{
-		What: fmt.Sprintf("%s %s several endpoints and no health check, so requests wait at a hung endpoint until they time out: add health_check to the upstream",
-			joinSome(sorted), verb),
+		What:  fmt.Sprintf(format, joinSome(sorted), verb),
 		Nodes: slices.Compact(nodes),
 		Next:  showUpstream(sorted[0]),
 	}}

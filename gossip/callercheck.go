@@ -74,7 +74,8 @@ func (c *callerChecks) record(caller wire.IdentityRequest, from string, now time
 func (c *callerChecks) setResult(caller wire.IdentityRequest, reached string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if check := c.byName[caller.Name]; check.caller.Advertised == caller.Advertised && check.caller.RunID == caller.RunID {
+	check := c.byName[caller.Name]
+	if check.caller.Advertised == caller.Advertised && check.caller.RunID == caller.RunID {
 		if check.reached != reached {
 			check.failingSince = time.Now()
 		}

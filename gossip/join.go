@@ -282,7 +282,8 @@ func (j *joiner) checkID(peer wire.Identity, addr string) error {
 	if !hasSameID || peer.RunID == j.runID || peer.Name >= j.cfg.Name {
 		return nil
 	}
-	return fmt.Errorf("%w: %s at %s has the same id, because the data directory of one node was copied to the other", ErrIDInUse, peer.Name, addr)
+	return fmt.Errorf("%w: %s at %s has the same id, because the data directory of one node was copied to the other",
+		ErrIDInUse, peer.Name, addr)
 }
 
 // join exchanges member lists with the node at addr. In a mesh of more than

@@ -157,7 +157,8 @@ func (m *Mesh) Keys() []HeldKey {
 	var all []HeldKey
 	for _, key := range keys.GetKeys() {
 		name := Fingerprint(key)
-		all = append(all, HeldKey{Fingerprint: name, Primary: bytes.Equal(key, primary), Sealed: m.keyUsage.count(name)})
+		held := HeldKey{Fingerprint: name, Primary: bytes.Equal(key, primary), Sealed: m.keyUsage.count(name)}
+		all = append(all, held)
 	}
 	return all
 }

@@ -263,7 +263,9 @@ func (m *membership) peers() []memberlist.Address { return m.list.Load().peers }
 // peerAfter returns the live peer whose name follows the given name. The first name follows the last name.
 func (m *membership) peerAfter(name string) (peer Member, ok bool) {
 	members := m.list.Load().members
-	start, found := slices.BinarySearchFunc(members, name, func(member Member, name string) int { return cmp.Compare(member.Name, name) })
+	start, found := slices.BinarySearchFunc(members, name, func(member Member, name string) int {
+		return cmp.Compare(member.Name, name)
+	})
 	if found {
 		start++
 	}

@@ -199,7 +199,8 @@ func (rep *replicator) sendChanges(r *replica) {
 	for {
 		data, oversized := r.state.Changes(maxChangesSize)
 		if oversized { // the change does not fit: announce the new hash, and peers fetch it
-			rep.sendToPeers(r, wire.Message{Forward: forward, Sender: rep.Addr(), Hashes: []wire.StateHash{r.hash()}}, fanout)
+			announcement := wire.Message{Forward: forward, Sender: rep.Addr(), Hashes: []wire.StateHash{r.hash()}}
+			rep.sendToPeers(r, announcement, fanout)
 		}
 		if data != nil {
 			rep.sendToPeers(r, wire.Message{Forward: forward, State: r.name, Data: data}, fanout)

@@ -72,7 +72,8 @@ func (c *calls) dial(ctx context.Context, addr, name string) (*stream.Stream, er
 		return c.dialStream(ctx, addr, nil)
 	}
 	s, err := c.dialStream(ctx, addr, trust.Client(name))
-	if trust.Prefer && (errors.Is(err, ErrCertificate) || errors.Is(err, ErrKey)) { // older nodes answer ErrKey where newer ones answer ErrCertificate
+	// Older nodes answer ErrKey where newer ones answer ErrCertificate.
+	if trust.Prefer && (errors.Is(err, ErrCertificate) || errors.Is(err, ErrKey)) {
 		return c.dialStream(ctx, addr, nil)
 	}
 	return s, err

@@ -47,7 +47,8 @@ not change the data directory, so you can run it beside a running node.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	file := cmd.Flags().String("config", "", "YAML `FILE` with settings (or set MESHGW_CONFIG)")
-	only := cmd.Flags().Bool("check", false, "check the settings and the files that they refer to, but do not start the node")
+	only := cmd.Flags().Bool("check", false,
+		"check the settings and the files that they refer to, but do not start the node")
 	given := map[string][]string{}
 	for _, s := range config.Settings() {
 		addSetting(cmd, s, given)
@@ -56,7 +57,8 @@ not change the data directory, so you can run it beside a running node.`,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			if len(given["routes"]) > 0 {
-				return fmt.Errorf("%w: route file given twice: %q and --routes %q", errUsage, args[0], given["routes"][0])
+				return fmt.Errorf("%w: route file given twice: %q and --routes %q",
+					errUsage, args[0], given["routes"][0])
 			}
 			given["routes"] = args
 		}
@@ -135,7 +137,8 @@ func runLogged(ctx context.Context, cfg config.Config, settings *config.Sources,
 // startWarnings returns the warnings about the settings. There are none if the data directory is out of reach,
 // because a member's keyring is then unknown, and the start fails with an error about the directory.
 func startWarnings(cfg config.Config) []string {
-	if _, err := os.Stat(filepath.Join(cfg.DataDir, membership.KeyringFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	_, err := os.Stat(filepath.Join(cfg.DataDir, membership.KeyringFile))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	return cfg.Warnings()

@@ -17,10 +17,16 @@ type flagGroup struct {
 // agentFlagGroups returns the sections in order. A flag is in the first section that selects it.
 func agentFlagGroups() []flagGroup {
 	return []flagGroup{
-		{"Common flags", []string{"routes", "upstream", "http", "https", "tls", "join", "keyring", "node", "region", "data-dir", "admin", "config", "check", "help"}},
+		{"Common flags", []string{
+			"routes", "upstream", "http", "https", "tls", "join", "keyring", "node", "region", "data-dir", "admin",
+			"config", "check", "help",
+		}},
 		{"HTTPS and certificates", []string{"tls-*", "https-*", "http3", "watch-certificates", "acme-*"}},
 		{"Behind a load balancer", []string{"trusted-proxies", "forwarded-*", "proxy-*"}},
-		{"Mesh and gossip", []string{"bind", "advertise", "initial-keyring", "profile", "zone", "weight", "mesh*", "rpc*", "forget-failed-after", "reclaim-limits-after", "insecure"}},
+		{"Mesh and gossip", []string{
+			"bind", "advertise", "initial-keyring", "profile", "zone", "weight", "mesh*", "rpc*",
+			"forget-failed-after", "reclaim-limits-after", "insecure",
+		}},
 		{"Admin API", []string{"admin-*", "allow-chaos"}},
 		{"Files and sockets", []string{"files-root", "socket-dir", "ready-file"}},
 		{"Capacity and shutdown", []string{"max-*", "idle-timeout", "cache-size", "shed-cpu", "drain*"}},

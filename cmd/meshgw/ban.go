@@ -57,7 +57,8 @@ func printBans(w io.Writer, bans []api.Ban) error {
 	printf(t, "NETWORK\tLEFT\tBY\tAT NODE\tWHY\n")
 	for _, b := range bans {
 		left := time.Duration(b.LeftMillis) * time.Millisecond
-		printf(t, "%s\t%s\t%s\t%s\t%s\n", b.CIDR, left.Round(time.Second), orDash(b.By), orDash(b.Node), orDash(b.Reason))
+		printf(t, "%s\t%s\t%s\t%s\t%s\n",
+			b.CIDR, left.Round(time.Second), orDash(b.By), orDash(b.Node), orDash(b.Reason))
 	}
 	return t.Flush()
 }

@@ -36,9 +36,12 @@ and names the late nodes if that takes longer than --timeout. The purge stays in
 		Args: cobra.ExactArgs(1),
 	}
 	var ask api.PurgeRequest
-	cmd.Flags().StringArrayVar(&ask.URLs, "url", nil, "purge this `URL`, or this path with its exact query on all hosts; can be repeated")
-	cmd.Flags().StringArrayVar(&ask.Prefixes, "prefix", nil, "purge the paths or URLs that begin with `PREFIX`; can be repeated")
-	cmd.Flags().StringArrayVar(&ask.Tags, "tag", nil, "purge the responses that have `TAG` in Cache-Tag or Surrogate-Key; can be repeated")
+	cmd.Flags().StringArrayVar(&ask.URLs, "url", nil,
+		"purge this `URL`, or this path with its exact query on all hosts; can be repeated")
+	cmd.Flags().StringArrayVar(&ask.Prefixes, "prefix", nil,
+		"purge the paths or URLs that begin with `PREFIX`; can be repeated")
+	cmd.Flags().StringArrayVar(&ask.Tags, "tag", nil,
+		"purge the responses that have `TAG` in Cache-Tag or Surrogate-Key; can be repeated")
 	cmd.Flags().StringVar(&ask.Wait, "wait", "", "wait until `all` nodes have applied the purge")
 	timeout := cmd.Flags().Duration("timeout", 30*time.Second, "how long --wait waits")
 	output := addOutputFlag(cmd, "text", "json")

@@ -29,7 +29,8 @@ This release can still read the file, and splits it again when it starts.`,
 		Args:    cli.NoArgs,
 	}
 	dataDir := cmd.Flags().String("data-dir", "./meshgw-data", "the node's data directory, `DIR`")
-	keyringFile := cmd.Flags().String("keyring", "", "`FILE` with the node's gossip keys (default: keyring.json in the data directory, if it exists)")
+	keyringFile := cmd.Flags().String("keyring", "",
+		"`FILE` with the node's gossip keys (default: keyring.json in the data directory, if it exists)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		keys, err := readGossipKeys(cmp.Or(*keyringFile, filepath.Join(*dataDir, membership.KeyringFile)))
 		if err != nil && (*keyringFile != "" || !errors.Is(err, fs.ErrNotExist)) {

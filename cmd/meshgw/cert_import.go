@@ -36,7 +36,8 @@ if it had to leave out a valid certificate because nothing uses its name.`,
 		Args: cobra.MinimumNArgs(1),
 	}
 	output := addOutputFlag(cmd, "text", "json")
-	key := cmd.Flags().String("private-key", "", "`FILE` with the private key of a single certificate file (default: the key beside the certificate, or in the same file)")
+	key := cmd.Flags().String("private-key", "",
+		"`FILE` with the private key of a single certificate file (default: the key beside the certificate, or in the same file)")
 	return withClient(cmd, func(client *api.Client, paths []string) error {
 		if *key != "" && len(paths) > 1 {
 			return fmt.Errorf("%w: --private-key needs exactly one certificate file", errUsage)
@@ -75,7 +76,8 @@ func importCertificates(ctx context.Context, client *api.Client, all []api.Certi
 	for batch := range slices.Chunk(all, importBatch) {
 		results, err := client.ImportCertificates(ctx, batch)
 		if err != nil && sent > 0 {
-			return nil, fmt.Errorf("the import has stopped after %d of %d certificates, and can be repeated: %w", sent, len(all), err)
+			return nil, fmt.Errorf("the import has stopped after %d of %d certificates, and can be repeated: %w",
+				sent, len(all), err)
 		}
 		if err != nil {
 			return nil, err
@@ -105,7 +107,8 @@ func printImport(w io.Writer, results []api.ImportedCertificate) {
 	}
 	imported := countResults(results, api.ImportDone)
 	kept := countResults(results, api.ImportKept)
-	printf(w, "%s: %d imported, %d already up to date, %d skipped\n", count(len(results), "name"), imported, kept, len(results)-imported-kept)
+	printf(w, "%s: %d imported, %d already up to date, %d skipped\n",
+		count(len(results), "name"), imported, kept, len(results)-imported-kept)
 }
 
 func countResults(results []api.ImportedCertificate, result string) (n int) {

@@ -101,7 +101,8 @@ func finishReplacement(w io.Writer, r api.Replacement) error {
 		printf(w, "the old account could not be closed: %s\n", r.Account)
 	}
 	if left > 0 {
-		return fmt.Errorf("%s not revoked: anyone who has the key can use it until it expires", count(left, "old certificate"))
+		return fmt.Errorf("%s not revoked: anyone who has the key can use it until it expires",
+			count(left, "old certificate"))
 	}
 	return nil
 }

@@ -31,11 +31,16 @@ type clientFlags struct {
 // addClientFlags adds the flags for the connection to a node.
 func addClientFlags(cmd *cobra.Command) *clientFlags {
 	var t clientFlags
-	cmd.Flags().StringVar(&t.admin, "admin", "", "admin address of the node to connect to; or set MESHGW_ADMIN (default "+api.DefaultURL+")")
-	cmd.Flags().StringVar(&t.token, "token", "", "bearer token; prefer MESHGW_TOKEN, because other users can see command lines (default: the admin.token file of a node on this machine)")
-	cmd.Flags().StringVar(&t.ca, "ca", "", "PEM `FILE` with the CA that verifies an HTTPS admin address; or set MESHGW_CA (default: the system's CAs)")
-	cmd.Flags().StringVar(&t.cert, "cert", "", "PEM `FILE` with a client certificate to use instead of a token; or set MESHGW_CERT")
-	cmd.Flags().StringVar(&t.key, "key", "", "PEM `FILE` with the private key of the client certificate; or set MESHGW_KEY")
+	cmd.Flags().StringVar(&t.admin, "admin", "",
+		"admin address of the node to connect to; or set MESHGW_ADMIN (default "+api.DefaultURL+")")
+	cmd.Flags().StringVar(&t.token, "token", "",
+		"bearer token; prefer MESHGW_TOKEN, because other users can see command lines (default: the admin.token file of a node on this machine)")
+	cmd.Flags().StringVar(&t.ca, "ca", "",
+		"PEM `FILE` with the CA that verifies an HTTPS admin address; or set MESHGW_CA (default: the system's CAs)")
+	cmd.Flags().StringVar(&t.cert, "cert", "",
+		"PEM `FILE` with a client certificate to use instead of a token; or set MESHGW_CERT")
+	cmd.Flags().StringVar(&t.key, "key", "",
+		"PEM `FILE` with the private key of the client certificate; or set MESHGW_KEY")
 	return &t
 }
 

@@ -71,7 +71,9 @@ func shellQuote(text string) string {
 // withClientArgs adds flags to a suggested meshgw command that connects to a node, before its
 // comment.
 func withClientArgs(command, flags string) string {
-	if !strings.HasPrefix(command, "meshgw ") || strings.HasPrefix(command, "meshgw routes validate ") || strings.Contains(command, " --help") {
+	if !strings.HasPrefix(command, "meshgw ") ||
+		strings.HasPrefix(command, "meshgw routes validate ") ||
+		strings.Contains(command, " --help") {
 		return command
 	}
 	command, comment, found := strings.Cut(command, " # ")

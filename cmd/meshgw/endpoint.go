@@ -46,7 +46,8 @@ The output then lists the nodes that still send requests or do not respond.`,
 		Args:    cobra.ExactArgs(1),
 	}
 	timeout := cmd.Flags().Duration("timeout", time.Minute, "how long to wait")
-	keepSessions := cmd.Flags().Bool("keep-sessions", false, "send the endpoint no new clients, but let clients with a sticky session keep using it")
+	keepSessions := cmd.Flags().Bool("keep-sessions", false,
+		"send the endpoint no new clients, but let clients with a sticky session keep using it")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		if all, err := client.Upstreams(cmd.Context()); err == nil {
 			for _, upstream := range servedOnlyBy(all, args[0]) {
@@ -79,7 +80,8 @@ func endpointUndrainCommand() *cobra.Command {
 		Example: "  meshgw endpoint undrain http://10.0.1.10:8080\n  meshgw endpoint undrain http://10.0.1.10:8080 --weight 50",
 		Args:    cobra.ExactArgs(1),
 	}
-	weight := cmd.Flags().Int("weight", 0, "weight `N` relative to the other endpoints (default: the weight before the drain)")
+	weight := cmd.Flags().Int("weight", 0,
+		"weight `N` relative to the other endpoints (default: the weight before the drain)")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		weightIn := func(string) *int { return weight }
 		if !cmd.Flags().Changed("weight") {
@@ -91,7 +93,8 @@ func endpointUndrainCommand() *cobra.Command {
 		} else if *weight < 1 {
 			return fmt.Errorf("%w: --weight %d: must be at least 1", errUsage, *weight)
 		}
-		version, err := setWeight(cmd.Context(), client, args[0], weightChange{verb: "undrain", weightIn: weightIn}, cmd.ErrOrStderr())
+		change := weightChange{verb: "undrain", weightIn: weightIn}
+		version, err := setWeight(cmd.Context(), client, args[0], change, cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}
@@ -99,7 +102,8 @@ func endpointUndrainCommand() *cobra.Command {
 		for _, u := range all {
 			for _, e := range u.Endpoints {
 				if isSameEndpoint(e.URL, args[0]) {
-					printf(cmd.OutOrStdout(), "%s has weight %d in version %d, upstream %s\n", args[0], e.Weight, version, u.Name)
+					printf(cmd.OutOrStdout(), "%s has weight %d in version %d, upstream %s\n",
+						args[0], e.Weight, version, u.Name)
 				}
 			}
 		}
@@ -238,7 +242,8 @@ func setWeight(ctx context.Context, client *api.Client, endpoint string, change 
 		if more := len(others) - most; more > 0 {
 			others = append(others[:most], fmt.Sprintf("and %d more", more))
 		}
-		return 0, fmt.Errorf("no upstream has an endpoint %s; there are: %s", endpoint, cmp.Or(strings.Join(others, ", "), "none"))
+		return 0, fmt.Errorf("no upstream has an endpoint %s; there are: %s",
+			endpoint, cmp.Or(strings.Join(others, ", "), "none"))
 	}
 	if change.keepSessions && !anyKept {
 		return 0, fmt.Errorf("%s has no sessions to keep, because none of its upstreams has balance.sticky: drain it without --keep-sessions", endpoint)

@@ -33,14 +33,17 @@ has no endpoints.`,
 		Example: "  meshgw endpoint-set put cart.shop 10.0.0.7:8080 10.0.0.8:8080",
 		Args:    cobra.MinimumNArgs(1),
 	}
-	lifetime := cmd.Flags().String("lifetime", "", "empty the set unless it is written or renewed within `DURATION` (default: the addresses never expire)")
+	lifetime := cmd.Flags().String("lifetime", "",
+		"empty the set unless it is written or renewed within `DURATION` (default: the addresses never expire)")
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		set, err := client.PutEndpointSet(cmd.Context(), api.EndpointSetRequest{Name: args[0], Addresses: args[1:], Lifetime: *lifetime})
+		request := api.EndpointSetRequest{Name: args[0], Addresses: args[1:], Lifetime: *lifetime}
+		set, err := client.PutEndpointSet(cmd.Context(), request)
 		if err != nil {
 			return asUsageError(err)
 		}
 		printWarnings(cmd.ErrOrStderr(), set.Warning)
-		printf(cmd.OutOrStdout(), "%s has %s in region %s\n", set.Name, count(len(set.Addresses), "endpoint"), orDash(set.Region))
+		printf(cmd.OutOrStdout(), "%s has %s in region %s\n",
+			set.Name, count(len(set.Addresses), "endpoint"), orDash(set.Region))
 		return nil
 	})
 }
@@ -70,7 +73,8 @@ func endpointSetRemoveCommand() *cobra.Command {
 		Example: "  meshgw endpoint-set remove cart.shop\n  meshgw endpoint-set remove cart.shop --region us",
 		Args:    cobra.ExactArgs(1),
 	}
-	region := cmd.Flags().String("region", "", "remove the set from `REGION`, even if that region has no nodes left (default: the node's region)")
+	region := cmd.Flags().String("region", "",
+		"remove the set from `REGION`, even if that region has no nodes left (default: the node's region)")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		set, err := client.RemoveEndpointSetIn(cmd.Context(), args[0], *region)
 		if err != nil {

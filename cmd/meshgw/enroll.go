@@ -68,8 +68,10 @@ applies changed flags and starts the node.`,
 		},
 	}
 	options := addSetupFlags(cmd)
-	force := cmd.Flags().Bool("force", false, "join even if this machine already belongs to a mesh; its data is moved aside")
-	wait := cmd.Flags().Duration("wait", 90*time.Second, "how long to keep trying while the inviting node is down, or a running node has this node's name")
+	force := cmd.Flags().Bool("force", false,
+		"join even if this machine already belongs to a mesh; its data is moved aside")
+	wait := cmd.Flags().Duration("wait", 90*time.Second,
+		"how long to keep trying while the inviting node is down, or a running node has this node's name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		text := strings.Join(args, " ") // a wrapped line arrives in pieces
 		if text == "-" {
@@ -103,9 +105,11 @@ applies changed flags and starts the node.`,
 
 // addSetupFlags adds the flags that init and join share, and the flags of further node settings.
 func addSetupFlags(cmd *cobra.Command, more ...string) func() setup.Options {
-	file := cmd.Flags().String("config", "", "settings `FILE` to create or change; or set MESHGW_CONFIG (default: the file of the systemd unit, otherwise meshgw.yaml)")
+	file := cmd.Flags().String("config", "",
+		"settings `FILE` to create or change; or set MESHGW_CONFIG (default: the file of the systemd unit, otherwise meshgw.yaml)")
 	noStart := cmd.Flags().Bool("no-start", false, "do not start the node through systemd")
-	flags := append(more, "node", "region", "zone", "data-dir", "advertise", "bind", "profile", "http", "mesh", "admin", "rpc")
+	flags := append(more,
+		"node", "region", "zone", "data-dir", "advertise", "bind", "profile", "http", "mesh", "admin", "rpc")
 	defaults := map[string]string{
 		"bind": ":7946", "data-dir": "/var/lib/meshgw with systemd, otherwise meshgw-data beside the settings file", "keyring": "a new key", "mesh": ":7443",
 	}
@@ -169,8 +173,10 @@ machine joins. The mesh must have been set up with 'meshgw init'.`,
 	output := addOutputFlag(cmd, "text", "json")
 	machines := cmd.Flags().Int("count", 1, "let `N` machines join with the token, up to 1000")
 	ttl := cmd.Flags().Duration("ttl", time.Hour, "how long the token is valid, up to 8760h")
-	region := cmd.Flags().String("region", "", "region `NAME` of the new nodes, unless join has --region (default: the region of this node)")
-	addresses := cmd.Flags().StringSlice("address", nil, "`HOST` or HOST:PORT at which the new machine reaches this node's gossip port (default: the advertised address)")
+	region := cmd.Flags().String("region", "",
+		"region `NAME` of the new nodes, unless join has --region (default: the region of this node)")
+	addresses := cmd.Flags().StringSlice("address", nil,
+		"`HOST` or HOST:PORT at which the new machine reaches this node's gossip port (default: the advertised address)")
 	cancel := cmd.Flags().Bool("cancel", false, "cancel all tokens that this node has issued")
 	list := cmd.Flags().Bool("list", false, "list the tokens of this node with which machines can still join")
 	for _, flag := range []string{"count", "ttl", "region", "address"} {
@@ -267,7 +273,8 @@ func revokeNode(cmd *cobra.Command, client *api.Client, request api.RevokeReques
 		printf(w, "  - %s\n", secret)
 	}
 	if !r.Removed && !request.DryRun {
-		printf(w, "%s is still in the member list. When it is shown as failed, run: meshgw remove %s\n", r.Node, shellQuote(r.Node))
+		printf(w, "%s is still in the member list. When it is shown as failed, run: meshgw remove %s\n",
+			r.Node, shellQuote(r.Node))
 	}
 	return nil
 }

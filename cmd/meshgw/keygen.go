@@ -26,7 +26,8 @@ It fails if the keyring file exists, and it leaves an existing Secret unchanged.
 		Args: cli.NoArgs,
 	}
 	keyring := cmd.Flags().String("keyring", "", "write the key to a new keyring `FILE` instead of printing it")
-	secret := cmd.Flags().String("kubernetes-secret", "", "when run in a pod, create the Kubernetes Secret `NAME` with the keyring.json and admin token that the Helm chart needs")
+	secret := cmd.Flags().String("kubernetes-secret", "",
+		"when run in a pod, create the Kubernetes Secret `NAME` with the keyring.json and admin token that the Helm chart needs")
 	cmd.MarkFlagsMutuallyExclusive("keyring", "kubernetes-secret")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		switch {

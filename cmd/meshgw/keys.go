@@ -19,16 +19,22 @@ import (
 )
 
 func keysCommand() *cobra.Command {
+	install := keyChangeCommand("install [FINGERPRINT]",
+		"Install a new key, or a key from this node's keyring, on all members",
+		cobra.MaximumNArgs(1), (*api.Client).InstallKey)
+	use := keyChangeCommand("use FINGERPRINT",
+		"Make a key the primary key: all members encrypt with it",
+		cobra.ExactArgs(1), (*api.Client).UseKey)
+	remove := keyChangeCommand("remove FINGERPRINT",
+		"Remove a key from all members, unless a member still encrypts with it",
+		cobra.ExactArgs(1), (*api.Client).RemoveKey)
 	return cli.Group(&cobra.Command{
 		Use:   "keys",
 		Short: "List and rotate the gossip keys of the mesh",
 		Long: `Keys are identified by their fingerprints; the admin API never shows the keys themselves. Each
 change updates the keyring file of every node. 'serf keys' can change single keys, too.`,
 		Example: "  meshgw keys list\n  meshgw keys rotate",
-	}, keysListCommand(), keysRotateCommand(), keysExportCommand(),
-		keyChangeCommand("install [FINGERPRINT]", "Install a new key, or a key from this node's keyring, on all members", cobra.MaximumNArgs(1), (*api.Client).InstallKey),
-		keyChangeCommand("use FINGERPRINT", "Make a key the primary key: all members encrypt with it", cobra.ExactArgs(1), (*api.Client).UseKey),
-		keyChangeCommand("remove FINGERPRINT", "Remove a key from all members, unless a member still encrypts with it", cobra.ExactArgs(1), (*api.Client).RemoveKey))
+	}, keysListCommand(), keysRotateCommand(), keysExportCommand(), install, use, remove)
 }
 
 func keysListCommand() *cobra.Command {
@@ -120,7 +126,8 @@ func (r *keyRotation) run(ctx context.Context) error {
 		}
 		return r.client.UseKey(ctx, key)
 	}
-	if err := r.until(ctx, "encrypt with the new key", key, use, func(k api.GossipKey) []string { return k.Primary }); err != nil {
+	users := func(k api.GossipKey) []string { return k.Primary }
+	if err := r.until(ctx, "encrypt with the new key", key, use, users); err != nil {
 		return err
 	}
 	for _, old := range before.Keys {
@@ -142,7 +149,8 @@ func (r *keyRotation) until(ctx context.Context, what, key string, again func(co
 		late := keys.MissingOn(key, holders)
 		if len(late) == 0 {
 			if len(keys.Failed) > 0 {
-				printf(r.out, "all nodes %s, except %s, which cannot be reached\n", what, strings.Join(keys.Failed, ", "))
+				printf(r.out, "all nodes %s, except %s, which cannot be reached\n",
+					what, strings.Join(keys.Failed, ", "))
 				return "", nil
 			}
 			printf(r.out, "all nodes %s\n", what)
@@ -160,7 +168,8 @@ func (r *keyRotation) remove(ctx context.Context, old string) error {
 		if err != nil {
 			return "", err
 		}
-		if !slices.ContainsFunc(keys.Keys, func(k api.GossipKey) bool { return k.Fingerprint == old }) && len(keys.Unanswered) == 0 {
+		isInstalled := slices.ContainsFunc(keys.Keys, func(k api.GossipKey) bool { return k.Fingerprint == old })
+		if !isInstalled && len(keys.Unanswered) == 0 {
 			printf(r.out, "removed %s\n", old)
 			return "", nil
 		}

@@ -60,7 +60,8 @@ func limitResetRequest(limit string, words []string) (api.LimitResetRequest, err
 		isHashAmongOthers := !isPair && len(words) > 1
 		switch {
 		case word == "" || isRepeated || isHashAmongOthers:
-			return request, cli.Usage(errors.New("name one client, by one NAME=VALUE for each part of the limit's key or by one hash"))
+			const advice = "name one client, by one NAME=VALUE for each part of the limit's key or by one hash"
+			return request, cli.Usage(errors.New(advice))
 		case isPair:
 			request.Subject[name] = value
 		default:
@@ -145,7 +146,8 @@ func printLimits(w io.Writer, limits []api.LimitUse) error {
 		printf(t, "%s\t%s, scope %s, %s, %s allowed, %s\n", l.Name, limitText(l.Limit), l.Scope,
 			count(l.Tracked, "active key"), count(int(l.Allowed), "request"), refusedText(l.Limit))
 		for _, c := range l.Rejected {
-			printf(t, "  rejected\t%s: %s in the last minute, %.1f/s\n", c.Subject(), count(c.Requests, "request"), c.RPS)
+			printf(t, "  rejected\t%s: %s in the last minute, %.1f/s\n",
+				c.Subject(), count(c.Requests, "request"), c.RPS)
 		}
 		if l.Cost != "" || (l.IsMonthly() && l.Concurrency == 0) {
 			printCostKeys(t, l)
@@ -244,6 +246,7 @@ func printKeyDetails(t io.Writer, k api.LimitKey) {
 		if u.Silent {
 			state = ", reports missing"
 		}
-		printf(t, "    %s\tdemand %.1f, lease %.1f, last report %.1f s ago%s\n", orDash(u.Node), u.Demand, u.Lease, u.AgeMS/1000, state)
+		printf(t, "    %s\tdemand %.1f, lease %.1f, last report %.1f s ago%s\n",
+			orDash(u.Node), u.Demand, u.Lease, u.AgeMS/1000, state)
 	}
 }

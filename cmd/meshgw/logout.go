@@ -28,7 +28,8 @@ The command waits until all nodes reject the logins. It exits with 1 if a node h
 confirmed the logout within a few seconds. The logout stays in effect on the other nodes.`,
 		Example: "  meshgw logout alice@example.com\n  meshgw logout --all",
 	}
-	all := cmd.Flags().Bool("all", false, "end the logins of all users, and replace the keys of login cookies and TLS session tickets")
+	all := cmd.Flags().Bool("all", false,
+		"end the logins of all users, and replace the keys of login cookies and TLS session tickets")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if *all {
 			return cobra.ExactArgs(0)(cmd, args)
@@ -47,7 +48,8 @@ confirmed the logout within a few seconds. The logout stays in effect on the oth
 			return asUsageError(err)
 		}
 		err = show(cmd.OutOrStdout(), output.value, result, func(w io.Writer, _ api.Logout) error {
-			printf(w, "all logins of %s have ended on %s\n", cmp.Or(result.User, "all users"), count(result.Confirmed, "node"))
+			printf(w, "all logins of %s have ended on %s\n",
+				cmp.Or(result.User, "all users"), count(result.Confirmed, "node"))
 			return nil
 		})
 		if err == nil && len(result.Unconfirmed) > 0 {

@@ -76,7 +76,8 @@ func asUsageError(err error) error {
 // can link to the place.
 func printError(stderr io.Writer, err error) {
 	text := truncateLines(strings.TrimSuffix(err.Error(), "\n"))
-	if _, ok := errors.AsType[*api.Problem](err); ok { // may contain text of other users: indent it, so that it cannot look like a line of this program
+	// A problem may contain text of other users. Indent it, so that it cannot look like a line of this program.
+	if _, ok := errors.AsType[*api.Problem](err); ok {
 		text = multiline(regexp.MustCompile(`\n(\S)`).ReplaceAllString(string(text), "\n  $1"))
 	}
 	switch {
@@ -118,11 +119,14 @@ or the node could not be reached.`,
 	addSection(root, "Configure routes and traffic",
 		routesCommand(), tenantCommand(), endpointCommand(), endpointSetCommand(), banCommand(),
 		logoutCommand(), maintenanceCommand(), cacheCommand(), importCommand())
-	addSection(root, "Monitor and troubleshoot", statusCommand(), readyCommand(), doctorCommand(), topCommand(), requestsCommand(), traceCommand(), limitsCommand())
+	addSection(root, "Monitor and troubleshoot",
+		statusCommand(), readyCommand(), doctorCommand(), topCommand(),
+		requestsCommand(), traceCommand(), limitsCommand())
 	addSection(root, "Manage nodes",
 		initCommand(), inviteCommand(), joinCommand(), membersCommand(),
 		drainCommand(), undrainCommand(), weightCommand(), reloadCommand(), removeCommand())
-	addSection(root, "Manage keys, certificates and secrets", keygenCommand(), keysCommand(), certCommand(), secretCommand())
+	addSection(root, "Manage keys, certificates and secrets",
+		keygenCommand(), keysCommand(), certCommand(), secretCommand())
 	addNameCompletion(root)
 	if man := manCommand(); man != nil {
 		root.AddCommand(man)

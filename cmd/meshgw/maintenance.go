@@ -37,8 +37,10 @@ not confirmed the change within a few seconds. The change stays in effect on the
 		Args: cobra.ExactArgs(1),
 	}
 	var ask api.MaintenanceRequest
-	cmd.Flags().StringSliceVar(&ask.Allow, "allow", nil, "serve the clients in this address or network `CIDR` as usual; can be repeated")
-	cmd.Flags().StringVar(&ask.RetryAfter, "retry-after", "", "send this `DURATION`, such as 30m, in the Retry-After header")
+	cmd.Flags().StringSliceVar(&ask.Allow, "allow", nil,
+		"serve the clients in this address or network `CIDR` as usual; can be repeated")
+	cmd.Flags().StringVar(&ask.RetryAfter, "retry-after", "",
+		"send this `DURATION`, such as 30m, in the Retry-After header")
 	cmd.Flags().StringVarP(&ask.Reason, "message", "m", "", "reason, shown by maintenance list but not to clients")
 	page := cmd.Flags().String("page", "", "HTML `FILE` of up to 64 KiB to send instead of the built-in page")
 	output := addOutputFlag(cmd, "text", "json")
@@ -91,7 +93,8 @@ maintenance mode, or if a node has not confirmed the change within a few seconds
 		if err != nil {
 			return asUsageError(err)
 		}
-		return reportMaintenance(cmd, output.value, c, fmt.Sprintf("the maintenance of %s has ended on %s", c.Host, count(c.Confirmed, "node")))
+		summary := fmt.Sprintf("the maintenance of %s has ended on %s", c.Host, count(c.Confirmed, "node"))
+		return reportMaintenance(cmd, output.value, c, summary)
 	})
 }
 

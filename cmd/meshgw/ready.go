@@ -33,7 +33,8 @@ Without --admin, the address comes from the settings of the node on this machine
 	}
 	t := addClientFlags(cmd)
 	_ = cmd.Flags().MarkHidden("token") // the flag exists, and /readyz needs no token
-	settings := cmd.Flags().String("config", "", "settings `FILE` of a node on this machine, from which its admin address is read")
+	settings := cmd.Flags().String("config", "",
+		"settings `FILE` of a node on this machine, from which its admin address is read")
 	timeout := cmd.Flags().Duration("timeout", 4*time.Second, "how long to wait for the node's response")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		local := adminURL(*settings)
@@ -52,7 +53,8 @@ Without --admin, the address comes from the settings of the node on this machine
 			secure = &tls.Config{InsecureSkipVerify: true}
 		}
 		address := cmp.Or(t.admin, local, os.Getenv("MESHGW_ADMIN"), api.DefaultURL)
-		client, err := api.New(viaLoopback(address), "", &http.Client{Transport: &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}})
+		transport := &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}
+		client, err := api.New(viaLoopback(address), "", &http.Client{Transport: transport})
 		if err != nil {
 			return fmt.Errorf("%w: %w", errUsage, err)
 		}

@@ -29,8 +29,10 @@ If the node writes its access log to a file, it reopens that file.`,
 		Args:    cli.NoArgs,
 	}
 	t := addClientFlags(cmd)
-	settings := cmd.Flags().String("config", "", "settings `FILE` of a node on this machine, from which its admin address is read")
-	pid := cmd.Flags().Int("pid", 0, "process ID of the node; the process gets SIGHUP if its admin address cannot be reached")
+	settings := cmd.Flags().String("config", "",
+		"settings `FILE` of a node on this machine, from which its admin address is read")
+	pid := cmd.Flags().Int("pid", 0,
+		"process ID of the node; the process gets SIGHUP if its admin address cannot be reached")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *settings != "" {
 			t.admin = cmp.Or(t.admin, adminURL(*settings))
@@ -60,7 +62,8 @@ func printWaiting(cmd *cobra.Command, client *api.Client) error {
 		return fmt.Errorf("read the status: %w", err)
 	}
 	if len(status.RestartFor) > 0 {
-		printf(cmd.OutOrStdout(), "these settings wait for a restart of the node: %s\n", strings.Join(status.RestartFor, ", "))
+		printf(cmd.OutOrStdout(), "these settings wait for a restart of the node: %s\n",
+			strings.Join(status.RestartFor, ", "))
 	}
 	return nil
 }

@@ -35,7 +35,8 @@ while they keep serving. All of them must be running, and must have been set up 
 	}
 	failed := cmd.Flags().Bool("failed", false, "remove all members that have failed")
 	revoke := cmd.Flags().Bool("revoke", false, "also end the node's access to the mesh, even if the node is running")
-	dryRun := cmd.Flags().Bool("dry-run", false, "with --revoke, only check that the other nodes can take part, and list them")
+	dryRun := cmd.Flags().Bool("dry-run", false,
+		"with --revoke, only check that the other nodes can take part, and list them")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case *revoke && (*failed || len(args) != 1):
@@ -119,5 +120,6 @@ func suggestSerf(cmd *cobra.Command, client *api.Client, name string, err error)
 	if statusErr != nil {
 		return err
 	}
-	return fmt.Errorf("%w\nOr run this on the machine of %s: %s -prune %s", err, status.Node.Name, status.Listen.SerfCommand("force-leave"), shellQuote(name))
+	return fmt.Errorf("%w\nOr run this on the machine of %s: %s -prune %s",
+		err, status.Node.Name, status.Listen.SerfCommand("force-leave"), shellQuote(name))
 }

@@ -131,7 +131,9 @@ func printRequest(t io.Writer, r api.ListedRequest) {
 func printHorizons(w io.Writer, nodes []api.RequestHorizon) {
 	const most = 10
 	if len(nodes) > most {
-		slices.SortStableFunc(nodes, func(a, b api.RequestHorizon) int { return cmp.Compare(a.AllSeconds, b.AllSeconds) })
+		slices.SortStableFunc(nodes, func(a, b api.RequestHorizon) int {
+			return cmp.Compare(a.AllSeconds, b.AllSeconds)
+		})
 	}
 	age := func(seconds float64) time.Duration { return time.Duration(seconds) * time.Second }
 	for _, n := range nodes[:min(len(nodes), most)] {

@@ -96,7 +96,8 @@ func (feed *requestFeed) print(list api.RequestList) error {
 	isFirst := feed.seen == nil
 	fresh := feed.unseen(list.Requests)
 	if !isFirst && list.More && len(fresh) == len(list.Requests) {
-		printf(feed.notices, "some requests are left out, because more than %d match in a second\n", api.MaxListedRequests)
+		printf(feed.notices, "some requests are left out, because more than %d match in a second\n",
+			api.MaxListedRequests)
 	}
 	var silent []string
 	for _, u := range list.Unanswered {

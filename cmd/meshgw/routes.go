@@ -40,7 +40,8 @@ func getCommand() *cobra.Command {
 		Example: "  meshgw routes get > routes.yaml\n  meshgw routes get --owners > backup.yaml\n  meshgw routes export -o json",
 		Args:    cli.NoArgs,
 	}
-	owners := cmd.Flags().Bool("owners", false, "also list the controllers that own objects, so that applying the file restores them; use this for a backup")
+	owners := cmd.Flags().Bool("owners", false,
+		"also list the controllers that own objects, so that applying the file restores them; use this for a backup")
 	return documentCommand(cmd, func(client *api.Client, _ []string, asJSON bool) ([]byte, error) {
 		if *owners {
 			return client.Backup(cmd.Context(), asJSON)
@@ -101,7 +102,8 @@ func historyCommand() *cobra.Command {
 			return nil
 		}
 		trials, err := client.Trials(cmd.Context())
-		if p, ok := errors.AsType[*api.Problem](err); err != nil && (!ok || p.Status != http.StatusNotFound) { // an older node has none
+		// An older node has no trials, and responds with 404.
+		if p, ok := errors.AsType[*api.Problem](err); err != nil && (!ok || p.Status != http.StatusNotFound) {
 			return err
 		}
 		return printHistory(cmd.OutOrStdout(), all, trials.Ended)
@@ -163,7 +165,8 @@ func waitForNodes(ctx context.Context, w io.Writer, client *api.Client, what str
 			printNodesWith(w, status, version, printed)
 		}
 		if err == nil && last.Done() {
-			_, err = fmt.Fprintf(w, "%d of %d nodes serve version %d after %v\n", last.Held, last.Wanted, version, time.Since(began).Round(time.Millisecond))
+			_, err = fmt.Fprintf(w, "%d of %d nodes serve version %d after %v\n",
+				last.Held, last.Wanted, version, time.Since(began).Round(time.Millisecond))
 			if err == nil {
 				printFailures(ctx, w, client, version)
 			}
@@ -220,7 +223,8 @@ func lateError(w api.Wait, version uint64, s api.Status) error {
 	}
 	gone := ""
 	for _, l := range w.Late {
-		lines = append(lines, fmt.Sprintf("late: %s serves version %d: %s", l.Name, l.RoutesVersion, orDash(localTimes(l.Reason))))
+		reason := orDash(localTimes(l.Reason))
+		lines = append(lines, fmt.Sprintf("late: %s serves version %d: %s", l.Name, l.RoutesVersion, reason))
 		if failed[l.Name] {
 			gone = l.Name
 		}

@@ -23,9 +23,11 @@ type applyFlags struct {
 func addApplyFlags(cmd *cobra.Command) *applyFlags {
 	c := &applyFlags{client: addClientFlags(cmd), output: addOutputFlag(cmd, "text", "json")}
 	f := cmd.Flags()
-	f.StringVar(&c.options.Wait, "wait", "", "wait for `all|region|N`: until all nodes, the nodes of this region, or N nodes serve the new version")
+	f.StringVar(&c.options.Wait, "wait", "",
+		"wait for `all|region|N`: until all nodes, the nodes of this region, or N nodes serve the new version")
 	f.DurationVar(&c.options.Timeout, "timeout", 30*time.Second, "how long --wait waits")
-	f.StringVar(&c.options.IfMatch, "if-version", "", "apply the change only if the route table is at version `V` (a version number or an ETag)")
+	f.StringVar(&c.options.IfMatch, "if-version", "",
+		"apply the change only if the route table is at version `V` (a version number or an ETag)")
 	f.StringVarP(&c.options.Message, "message", "m", "", "reason for the change, shown by routes history")
 	f.BoolVar(&c.options.DryRun, "dry-run", false, "print what would change, but change nothing")
 	return c
@@ -33,7 +35,8 @@ func addApplyFlags(cmd *cobra.Command) *applyFlags {
 
 // addDiffFlag makes the command print a summary, unless the user asks for the differences.
 func (c *applyFlags) addDiffFlag(cmd *cobra.Command) {
-	c.diff = cmd.Flags().Bool("diff", false, "print the differences of each changed object instead of a summary; --dry-run also prints them")
+	c.diff = cmd.Flags().Bool("diff", false,
+		"print the differences of each changed object instead of a summary; --dry-run also prints them")
 }
 
 func applyCommand() *cobra.Command {
@@ -72,8 +75,10 @@ applied.`,
 	strict := cmd.Flags().Bool("strict", false, "reject the change if a node reports a warning")
 	force := cmd.Flags().Bool("force", false, "apply the change even if a node could not serve it")
 	cmd.MarkFlagsMutuallyExclusive("strict", "force")
-	cmd.Flags().BoolVar(&c.options.Now, "now", false, "apply the change for all clients at once, even if the route table has a trial block")
-	cmd.Flags().StringVar(&c.options.Source, "source", "", "apply the files as the complete configuration of the controller `NAME`; the controller's other objects are deleted, and the objects of other owners stay")
+	cmd.Flags().BoolVar(&c.options.Now, "now", false,
+		"apply the change for all clients at once, even if the route table has a trial block")
+	cmd.Flags().StringVar(&c.options.Source, "source", "",
+		"apply the files as the complete configuration of the controller `NAME`; the controller's other objects are deleted, and the objects of other owners stay")
 	trial := addTrialFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("now", "trial")
 	cmd.MarkFlagsMutuallyExclusive("now", "steps")
@@ -228,7 +233,8 @@ func diffCommand() *cobra.Command {
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	prune := cmd.Flags().Bool("prune", false, "include the deletion of objects that are not in the files")
-	source := cmd.Flags().String("source", "", "compare the files with the objects of the controller `NAME`, as apply --source would")
+	source := cmd.Flags().String("source", "",
+		"compare the files with the objects of the controller `NAME`, as apply --source would")
 	cmd.MarkFlagsMutuallyExclusive("source", "prune")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		file, err := readRouteFiles(cmd, args)

@@ -25,7 +25,8 @@ does not respond.`,
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	headers := cmd.Flags().StringArrayP("header", "H", nil, "request header, as `\"NAME: VALUE\"`; may be repeated")
-	from := cmd.Flags().String("client", "", "client `ADDRESS`, for routes that match on client_ip, and to decide during a trial which route table serves the request")
+	from := cmd.Flags().String("client", "",
+		"client `ADDRESS`, for routes that match on client_ip, and to decide during a trial which route table serves the request")
 	mesh := cmd.Flags().Bool("mesh", false, "query all nodes")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		q := api.ExplainRequest{Method: args[0], URL: args[1], Headers: *headers, Client: *from}
@@ -36,10 +37,11 @@ does not respond.`,
 		if err != nil {
 			return err
 		}
-		return failIf(e.Route == "", show(cmd.OutOrStdout(), output.value, e, func(w io.Writer, e api.Explanation) error {
+		err = show(cmd.OutOrStdout(), output.value, e, func(w io.Writer, e api.Explanation) error {
 			printExplanation(w, e, []string{e.Node})
 			return nil
-		}))
+		})
+		return failIf(e.Route == "", err)
 	})
 }
 
@@ -49,7 +51,8 @@ func explainEverywhere(ctx context.Context, w io.Writer, client *api.Client, q a
 		return err
 	}
 	none := func(e api.Explanation) bool { return e.Route == "" }
-	return failIf(!all.Agree || len(all.Unanswered) > 0 || slices.ContainsFunc(all.Answers, none), show(w, format, all, printExplanations))
+	hasFailed := !all.Agree || len(all.Unanswered) > 0 || slices.ContainsFunc(all.Answers, none)
+	return failIf(hasFailed, show(w, format, all, printExplanations))
 }
 
 // printExplanations prints each different result once, with the nodes that returned it.

@@ -153,7 +153,13 @@ func (f *routeFiles) locatedError(err error) error {
 func (f *routeFiles) located(severity routetable.Severity, mistakes []api.Mistake) routetable.Problems {
 	var all routetable.Problems
 	for _, m := range mistakes {
-		all = append(all, routetable.Problem{Severity: severity, Path: m.Field, Object: m.Object, Message: m.Detail, Name: m.Name})
+		all = append(all, routetable.Problem{
+			Severity: severity,
+			Path:     m.Field,
+			Object:   m.Object,
+			Message:  m.Detail,
+			Name:     m.Name,
+		})
 	}
 	return f.file.Locate(all)
 }

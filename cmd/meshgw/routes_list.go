@@ -39,7 +39,8 @@ func printRouteList(w io.Writer, routes []api.RouteSummary) error {
 			conditions = r.Match
 			addresses = "unknown"
 		}
-		printf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Name, cmp.Or(firstFew(r.Hosts), "*"), cmp.Or(firstFew(conditions), "all requests"), r.Action,
+		printf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
+			r.Name, cmp.Or(firstFew(r.Hosts), "*"), cmp.Or(firstFew(conditions), "all requests"), r.Action,
 			addresses, orDash(firstFew(r.Auth)), orDash(firstFew(r.Limits)), orDash(r.Source))
 	}
 	return t.Flush()
@@ -81,7 +82,8 @@ add --now.`,
 	}
 	c := addApplyFlags(cmd)
 	c.addDiffFlag(cmd)
-	cmd.Flags().BoolVar(&c.options.Now, "now", false, "delete the route for all clients at once, without a canary rollout")
+	cmd.Flags().BoolVar(&c.options.Now, "now", false,
+		"delete the route for all clients at once, without a canary rollout")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		client, err := c.connect()
 		if err != nil {

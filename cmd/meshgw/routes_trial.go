@@ -102,11 +102,16 @@ type trialFlags struct {
 
 func addTrialFlags(cmd *cobra.Command) *trialFlags {
 	f := &trialFlags{}
-	cmd.Flags().StringVar(&f.share, "trial", "", "start a canary rollout for this `SHARE` of the clients, such as 5%; with 0%, only requests with the printed preview header get the change")
-	cmd.Flags().StringVar(&f.steps, "steps", "", "start a canary rollout that grows in steps, with these `SHARES` of the clients, such as 5%,25%")
-	cmd.Flags().DurationVar(&f.trial.For, "for", 0, "duration of each step of the trial; after the last step, the change is applied for all clients (default: you advance the trial by hand)")
-	cmd.Flags().StringVar(&f.trial.By, "by", "", "`KEY` that identifies a client during the trial: client_ip, tenant, header:NAME, or request to decide for each request separately (default client_ip)")
-	cmd.Flags().StringVar(&f.trial.Expect, "expect", "", "intended `OUTCOME` of the change, which must not cause a rollback: failed (more 5xx responses), refused (more 4xx responses) or slow")
+	cmd.Flags().StringVar(&f.share, "trial", "",
+		"start a canary rollout for this `SHARE` of the clients, such as 5%; with 0%, only requests with the printed preview header get the change")
+	cmd.Flags().StringVar(&f.steps, "steps", "",
+		"start a canary rollout that grows in steps, with these `SHARES` of the clients, such as 5%,25%")
+	cmd.Flags().DurationVar(&f.trial.For, "for", 0,
+		"duration of each step of the trial; after the last step, the change is applied for all clients (default: you advance the trial by hand)")
+	cmd.Flags().StringVar(&f.trial.By, "by", "",
+		"`KEY` that identifies a client during the trial: client_ip, tenant, header:NAME, or request to decide for each request separately (default client_ip)")
+	cmd.Flags().StringVar(&f.trial.Expect, "expect", "",
+		"intended `OUTCOME` of the change, which must not cause a rollback: failed (more 5xx responses), refused (more 4xx responses) or slow")
 	return f
 }
 
@@ -135,7 +140,8 @@ func printTrialBegan(w io.Writer, t *api.Trial) {
 	if t.Preview == "" { // the trial was running already
 		return
 	}
-	printf(w, "\nTo get the new table, send this header:\n  x-meshgw-preview: %s\nKeep it: it is not shown again. %s\n", t.Preview, lostPreview)
+	printf(w, "\nTo get the new table, send this header:\n  x-meshgw-preview: %s\nKeep it: it is not shown again. %s\n",
+		t.Preview, lostPreview)
 }
 
 const lostPreview = "If it gets lost, run `meshgw routes trial stop` and begin a new trial."
@@ -187,15 +193,20 @@ func trialText(t *api.Trial) string {
 // endText describes how a trial ended.
 func endText(t *api.Trial) string {
 	what := map[string]string{
-		api.TrialApplied: "applied for all", api.TrialTakenBack: "rolled back", api.TrialStopped: "stopped",
-		api.TrialOvertaken: "ended by another change", api.TrialUndecided: "ended undecided", api.TrialUnservable: "ended because nodes cannot serve it",
+		api.TrialApplied:    "applied for all",
+		api.TrialTakenBack:  "rolled back",
+		api.TrialStopped:    "stopped",
+		api.TrialOvertaken:  "ended by another change",
+		api.TrialUndecided:  "ended undecided",
+		api.TrialUnservable: "ended because nodes cannot serve it",
 	}[t.End.Kind]
 	what = cmp.Or(what, t.End.Kind) // a later release may have other kinds
 	after := time.Duration(t.End.AfterMillis) * time.Millisecond
 	if after > time.Minute {
 		after = after.Round(time.Second)
 	}
-	text := fmt.Sprintf("%s after %v at %s: %s", what, after.Round(100*time.Millisecond), percentText(t.Share), t.End.Reason)
+	text := fmt.Sprintf("%s after %v at %s: %s",
+		what, after.Round(100*time.Millisecond), percentText(t.Share), t.End.Reason)
 	if t.End.Version != "" {
 		text += ", as version " + t.End.Version
 	}
@@ -214,7 +225,8 @@ func nextSteps(t *api.Trial) []string {
 	const sooner = "to apply it for all clients: meshgw routes trial promote; to roll it back: meshgw routes trial stop"
 	switch {
 	case length > 0 && len(later) > 0:
-		return []string{fmt.Sprintf("each step takes %v: then %s, and after that the change is applied for all", length, strings.Join(later, ", ")), sooner}
+		const format = "each step takes %v: then %s, and after that the change is applied for all"
+		return []string{fmt.Sprintf(format, length, strings.Join(later, ", ")), sooner}
 	case length > 0:
 		return []string{fmt.Sprintf("after %v the change is applied for all, unless it causes more errors", length), sooner}
 	}
@@ -232,7 +244,8 @@ func printTrialFigures(w io.Writer, t *api.Trial) {
 		api.TrialFigures
 	}{{"new table", t.Candidate}, {"old table", t.Current}} {
 		share := func(n uint64) string { return percentText(float64(n) / float64(max(1, row.Requests))) }
-		printf(table, "%s\t%d\t%s\t%s\t%.3g ms\n", row.name, row.Requests, share(row.Failed), share(row.Refused), row.TypicalMillis)
+		printf(table, "%s\t%d\t%s\t%s\t%.3g ms\n",
+			row.name, row.Requests, share(row.Failed), share(row.Refused), row.TypicalMillis)
 	}
 	_ = table.Flush() // a closed pipe is ignored, as in printf
 }

@@ -48,13 +48,17 @@ Store the shared secret of a JWT issuer with --jwt. Routes can then use it only 
 Repeat the flag whenever you replace the secret.`,
 		Args: cobra.ExactArgs(2),
 	}
-	issuer := cmd.Flags().String("issuer", "", "FILE is a client secret that only the login provider with this issuer `URL` may get")
-	origins := cmd.Flags().StringArray("origin", nil, "FILE is a credential that upstreams may send only to this `URL`; can be repeated")
+	issuer := cmd.Flags().String("issuer", "",
+		"FILE is a client secret that only the login provider with this issuer `URL` may get")
+	origins := cmd.Flags().StringArray("origin", nil,
+		"FILE is a credential that upstreams may send only to this `URL`; can be repeated")
 	headers := cmd.Flags().StringArray("header", nil,
 		"with --origin: `NAME` of a header that may carry the credential; can be repeated (default: authorization, x-api-key, api-key and x-goog-api-key)")
-	customTLS := cmd.Flags().Bool("allow-custom-tls", false, "with --origin: upstreams may set tls.ca, tls.server_name, tls.subject_alt_names and tls.insecure_skip_verify")
+	customTLS := cmd.Flags().Bool("allow-custom-tls", false,
+		"with --origin: upstreams may set tls.ca, tls.server_name, tls.subject_alt_names and tls.insecure_skip_verify")
 	isJWT := cmd.Flags().Bool("jwt", false, "FILE is a shared secret that routes may use only to verify JWTs")
-	isBase64 := cmd.Flags().Bool("base64", false, "with --jwt: FILE has the secret in base64, and tokens are signed with the decoded bytes")
+	isBase64 := cmd.Flags().Bool("base64", false,
+		"with --jwt: FILE has the secret in base64, and tokens are signed with the decoded bytes")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		var content []byte
 		var err error

@@ -178,7 +178,8 @@ func showDrift(ctx context.Context, w io.Writer, client *api.Client, format stri
 			return nil
 		}
 		if len(d.Unknown) > 0 {
-			printf(w, "unknown: since it started, %s has not learned the route table of %s\n", status.Node.Name, strings.Join(d.Unknown, ", "))
+			printf(w, "unknown: since it started, %s has not learned the route table of %s\n",
+				status.Node.Name, strings.Join(d.Unknown, ", "))
 		}
 		if len(d.Unreachable) > 0 {
 			printf(w, "unknown: %s serves version %d, but cannot reach %s, where the routes may have changed\n",

@@ -40,7 +40,8 @@ func printMembers(w io.Writer, members []api.MeshNode) {
 	printf(w, "MEMBER\tSTATUS\tSTATE\tREGION\tWEIGHT\tADDRESS\tRTT\tROUTES\tDIGEST\tCPU\tRPS\n")
 	for _, n := range members {
 		cpu, rps := loadTexts(n.Load.CPU, n.Load.RPS, n.Status == api.MemberAlive)
-		printf(w, "%s\t%s\t%s\t%s\t%d\t%s\t%s\t%d\t%s\t%s\t%s\n", n.Node.Name, n.Status, orDash(lastingState(n)), orDash(n.Node.Region), n.Node.Weight,
+		printf(w, "%s\t%s\t%s\t%s\t%d\t%s\t%s\t%d\t%s\t%s\t%s\n",
+			n.Node.Name, n.Status, orDash(lastingState(n)), orDash(n.Node.Region), n.Node.Weight,
 			n.Address, millis(n.RTTMillis), n.Routes.Version, short(n.Routes.Digest), cpu, rps)
 	}
 }

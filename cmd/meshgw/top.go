@@ -35,7 +35,8 @@ once.`,
 	output := addOutputFlag(cmd, "text", "json")
 	once := cmd.Flags().Bool("once", false, "print once and exit")
 	interval := cmd.Flags().Duration("interval", 2*time.Second, "refresh interval")
-	rows := cmd.Flags().Int("rows", 20, "maximum number of routes to show; with --endpoints, the default is all endpoints")
+	rows := cmd.Flags().Int("rows", 20,
+		"maximum number of routes to show; with --endpoints, the default is all endpoints")
 	order := &enumFlag{value: "rps", options: []string{"rps", "errors", "4xx", "p50", "p99", "latency"}}
 	cmd.Flags().Var(order, "sort", "column to sort the routes or endpoints by")
 	endpoints := cmd.Flags().Bool("endpoints", false, "show endpoints instead of nodes and routes")
@@ -68,7 +69,9 @@ func showTraffic(ctx context.Context, w io.Writer, client *api.Client, format, o
 	if err != nil {
 		return err
 	}
-	return show(w, format, traffic, func(w io.Writer, traffic api.Traffic) error { return printTraffic(w, traffic, order, rows) })
+	return show(w, format, traffic, func(w io.Writer, traffic api.Traffic) error {
+		return printTraffic(w, traffic, order, rows)
+	})
 }
 
 func printTraffic(w io.Writer, traffic api.Traffic, order string, rows int) error {
@@ -79,7 +82,8 @@ func printTraffic(w io.Writer, traffic api.Traffic, order string, rows int) erro
 	}
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', tabwriter.AlignRight)
 	line := func(name string, r api.TrafficRates) {
-		printf(t, "%s\t%.1f\t%.1f\t%.2f\t%.2f\t%.2f\t%.1f\t\n", name, r.RPS, r.Errors, r.P50, r.P90, r.P99, r.Status.ClientError)
+		printf(t, "%s\t%.1f\t%.1f\t%.2f\t%.2f\t%.2f\t%.1f\t\n",
+			name, r.RPS, r.Errors, r.P50, r.P90, r.P99, r.Status.ClientError)
 	}
 	printf(t, "NODE\tREQUESTS/S\tERRORS/S\tP50 MS\tP90 MS\tP99 MS\t4XX/S\t\n")
 	for _, n := range traffic.Nodes {
@@ -90,7 +94,9 @@ func printTraffic(w io.Writer, traffic api.Traffic, order string, rows int) erro
 		printf(t, "\t\t\t\t\t\t\t\nROUTE\tREQUESTS/S\tERRORS/S\tP50 MS\tP90 MS\tP99 MS\t4XX/S\t\n")
 	}
 	routes := traffic.Routes
-	slices.SortStableFunc(routes, func(a, b api.RouteTraffic) int { return cmp.Compare(sortValue(b, order), sortValue(a, order)) })
+	slices.SortStableFunc(routes, func(a, b api.RouteTraffic) int {
+		return cmp.Compare(sortValue(b, order), sortValue(a, order))
+	})
 	for _, r := range routes[:min(len(routes), max(rows, 0))] {
 		line(cmp.Or(r.Route, "(no route)"), r.TrafficRates)
 	}

@@ -67,8 +67,8 @@ func (v endpointView) print(w io.Writer, traffic api.EndpointTraffic) error {
 		if e.Latency > 0 {
 			latency = millis(&e.Latency)
 		}
-		printf(t, "%s\t%s\t%s\t%.1f\t%s\t%.1f\t%s\t%d\t%d\n", e.URL, e.Upstream, orDash(e.Region), e.RPS, share, e.Errors,
-			latency, e.TotalRequests, e.TotalErrors)
+		printf(t, "%s\t%s\t%s\t%.1f\t%s\t%.1f\t%s\t%d\t%d\n",
+			e.URL, e.Upstream, orDash(e.Region), e.RPS, share, e.Errors, latency, e.TotalRequests, e.TotalErrors)
 	}
 	if err := t.Flush(); err != nil {
 		return err

@@ -54,7 +54,8 @@ func printSeen(w io.Writer, s api.RequestRecord) {
 		indent = "    "
 	}
 	line := func(format string, args ...any) { printf(w, indent+format+"\n", args...) }
-	line("%s  %s (%s)  %s %s%s", s.Time.UTC().Format("2006-01-02T15:04:05.000Z"), s.Node, s.Region, s.Method, s.Host, s.Path)
+	line("%s  %s (%s)  %s %s%s",
+		s.Time.UTC().Format("2006-01-02T15:04:05.000Z"), s.Node, s.Region, s.Method, s.Host, s.Path)
 	if s.Via != "" {
 		line("  forwarded by %s (%s) for client %s", s.Via, s.ViaRegion, s.ClientIP)
 	} else {
@@ -62,7 +63,8 @@ func printSeen(w io.Writer, s api.RequestRecord) {
 	}
 	line("  %s", decisionText(s))
 	for i, a := range s.Attempts {
-		line("  %s attempt %d: %s (%s): %s in %s", after(a.AfterMS), i+1, a.Endpoint, a.Region, attemptText(a, s.Protocol), durationText(a.DurationMS))
+		line("  %s attempt %d: %s (%s): %s in %s",
+			after(a.AfterMS), i+1, a.Endpoint, a.Region, attemptText(a, s.Protocol), durationText(a.DurationMS))
 	}
 	line("  %s %s", after(s.DurationMS), outcomeText(s))
 }

@@ -186,7 +186,8 @@ func (s *Stream) read() ([]byte, error) {
 			}
 		}
 		length += len(frame)
-		if n := len(frames); n > 0 && len(frames[n-1]) < maxFrame { // append to frames that are not full: a peer could send one byte in each
+		// Append to a frame that is not full, because a peer could send one byte in each frame.
+		if n := len(frames); n > 0 && len(frames[n-1]) < maxFrame {
 			frames[n-1] = append(frames[n-1], frame...)
 		} else {
 			frames = append(frames, frame)

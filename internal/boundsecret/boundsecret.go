@@ -82,7 +82,8 @@ func Load(secrets files.Secrets, upstream *routetable.Service, endpoints ...rout
 	}
 	for _, e := range endpoints {
 		if !e.SRV && !e.Set && !slices.Contains(c.Origins, originOf(e)) {
-			return "", fmt.Errorf("%s may not be sent to %s, because it is bound to %s", path, e.URL, strings.Join(c.Origins, ", "))
+			return "", fmt.Errorf("%s may not be sent to %s, because it is bound to %s",
+				path, e.URL, strings.Join(c.Origins, ", "))
 		}
 	}
 	return c.Credential, nil

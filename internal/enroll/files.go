@@ -56,9 +56,11 @@ func (s *state) checkName(name string, id *Identity) error {
 	case !ok:
 		return errors.New(StateFile + " is missing or damaged, so this node has no CA key. " + joinAgain)
 	case own.Name != name:
-		return fmt.Errorf("this node joined with the name %s. To rename it to %s, it has to join again. %s", own.Name, name, joinAgain)
+		return fmt.Errorf("this node joined with the name %s. To rename it to %s, it has to join again. %s",
+			own.Name, name, joinAgain)
 	case s.Pins.current()[name] != id.fingerprint():
-		return fmt.Errorf("another machine has joined with the name %s, so this node's key is no longer pinned. %s", name, joinAgain)
+		return fmt.Errorf("another machine has joined with the name %s, so this node's key is no longer pinned. %s",
+			name, joinAgain)
 	}
 	return nil
 }

@@ -108,7 +108,8 @@ func Redeem(ctx context.Context, dial Dial, token Token, name string, id *Identi
 	if err := checkClock(time.Now(), response.Time); err != nil {
 		return nil, fmt.Errorf("compared with the node at %s, %w", address, err)
 	}
-	response.Grant.Seeds = append([]string{address}, slices.DeleteFunc(response.Grant.Seeds, func(s string) bool { return s == address })...)
+	others := slices.DeleteFunc(response.Grant.Seeds, func(s string) bool { return s == address })
+	response.Grant.Seeds = append([]string{address}, others...)
 	return response.Grant, nil
 }
 
@@ -243,7 +244,9 @@ func (n *Node) readApplicant(c net.Conn) (secure *tls.Conn, a applicant, err err
 
 // admit returns the grant for an applicant, after the use of its token is on disk.
 func (n *Node) admit(a applicant) (*Grant, error) {
-	members := slices.DeleteFunc(slices.Clone(n.parts.Mesh.Members()), func(m gossip.Member) bool { return m.Status != api.MemberAlive })
+	members := slices.DeleteFunc(slices.Clone(n.parts.Mesh.Members()), func(m gossip.Member) bool {
+		return m.Status != api.MemberAlive
+	})
 	c := claim{Name: a.Name, Key: fingerprint(a.signingKey)}
 	isRunning := slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Name == a.Name })
 	isRefused := false

@@ -92,7 +92,13 @@ func New(cfg *config.Config, now func() time.Time, log zerolog.Logger) (n *Node,
 	n = &Node{cfg: cfg, now: now, log: log, handshakeLog: limited(), refusalLog: limited(), reserved: reservations{}}
 	n.newReservation = make(chan struct{}, 1)
 	n.state.Store(&state{})
-	n.file = saved.NewFile(saved.Content{Name: StateFile, Snapshot: n.snapshot, Restore: n.restore, Digest: n.digest, Irreplaceable: true})
+	n.file = saved.NewFile(saved.Content{
+		Name:          StateFile,
+		Snapshot:      n.snapshot,
+		Restore:       n.restore,
+		Digest:        n.digest,
+		Irreplaceable: true,
+	})
 	if cfg.MeshTLS.Auto {
 		n.identity, err = loadIdentity(cfg)
 	}
@@ -307,7 +313,13 @@ func (n *Node) serveInvite(_ *http.Request, caller string, decode func(any) erro
 		return nil, problem(err)
 	}
 	n.log.Info().Str("invitation", token.ID()[:8]).Int("count", added.Count).Time("expires", added.Expires).Str("by", caller).Msg("issued a join token")
-	return api.Invitation{Token: token.text, Node: n.cfg.Node.Name, Addresses: addresses, Count: added.Count, Expires: added.Expires}, nil
+	return api.Invitation{
+		Token:     token.text,
+		Node:      n.cfg.Node.Name,
+		Addresses: addresses,
+		Count:     added.Count,
+		Expires:   added.Expires,
+	}, nil
 }
 
 // readInviteRequest checks a request and fills in its defaults. own is the node's gossip address.

@@ -87,7 +87,8 @@ func (s *state) planRevocation(revoked, self string, members []gossip.Member) (p
 		case m.Status != api.MemberAlive:
 			obstacles = append(obstacles, m.Name+": it is stopped. Start it, or "+removeAdvice(m.Name))
 		case !pinned:
-			obstacles = append(obstacles, m.Name+": it has no pinned key, because it has a certificate from an external CA, or was set up by hand")
+			const reason = ": it has no pinned key, because it has a certificate from an external CA, or was set up by hand"
+			obstacles = append(obstacles, m.Name+reason)
 		default:
 			p.remaining[key] = s.Pins[key]
 		}
@@ -109,7 +110,8 @@ func removeAdvice(name string) string {
 }
 
 func cannotTakePart(obstacles []string) error {
-	return fmt.Errorf("nothing was changed, because these members cannot take part in the revocation:\n%s", strings.Join(obstacles, "\n"))
+	return fmt.Errorf("nothing was changed, because these members cannot take part in the revocation:\n%s",
+		strings.Join(obstacles, "\n"))
 }
 
 // readOrder returns the order in a message, if a pinned node has signed it for the node with the key self.
@@ -154,7 +156,8 @@ func (s *state) prepare(o order) (err error) {
 	if s.Pins, err = s.remaining(o); err != nil {
 		return err
 	}
-	revoked := append(slices.DeleteFunc(slices.Clone(s.Revoked), func(name string) bool { return name == o.Revoked }), o.Revoked)
+	revoked := slices.DeleteFunc(slices.Clone(s.Revoked), func(name string) bool { return name == o.Revoked })
+	revoked = append(revoked, o.Revoked)
 	s.Revoked = revoked[max(0, len(revoked)-maxRevoked):]
 	s.Generation = o.Generation
 	s.Rotating = true

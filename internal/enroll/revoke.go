@@ -58,7 +58,8 @@ func (n *Node) serveRevoke(r *http.Request, caller string, decode func(any) erro
 	report := p.report(request.Node)
 	report.Exposed = n.parts.Exposed()
 	if path := n.cfg.MeshTLS.ExternalCA; path != "" {
-		report.Exposed = append(report.Exposed, "any certificate that it has from the external CA in "+path+", which the nodes still trust")
+		exposed := "any certificate that it has from the external CA in " + path + ", which the nodes still trust"
+		report.Exposed = append(report.Exposed, exposed)
 	}
 	if request.DryRun {
 		return report, nil

@@ -81,7 +81,9 @@ func checkAddresses(addresses []string) error {
 	for _, address := range addresses {
 		host, port, err := net.SplitHostPort(address)
 		number, _ := strconv.ParseUint(port, 10, 64)
-		unusable := strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(",/@", r) })
+		unusable := strings.ContainsFunc(host, func(r rune) bool {
+			return r <= ' ' || r > '~' || strings.ContainsRune(",/@", r)
+		})
 		isHost := host != "" && len(host) <= 253 && !unusable
 		isPort := number > 0 && number <= 65535
 		if err != nil || !isHost || !isPort {

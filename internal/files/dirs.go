@@ -23,7 +23,8 @@ func (d Dirs) Contain(path string) bool {
 func (d Dirs) Expose(path string) bool {
 	// Abs fails only without a working directory, and then the path cannot be used.
 	path, _ = filepath.Abs(path)
-	return d.Contain(path) || slices.ContainsFunc(d, func(dir string) bool { return isBelow(followLinks(dir), followLinks(path)) })
+	isInDir := func(dir string) bool { return isBelow(followLinks(dir), followLinks(path)) }
+	return d.Contain(path) || slices.ContainsFunc(d, isInDir)
 }
 
 // followLinks resolves the links in the part of an absolute path that exists.

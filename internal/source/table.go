@@ -95,7 +95,8 @@ func (t *Table) write(ctx context.Context, spec routetable.Spec, inMesh *routeta
 			return refused, err
 		}
 		if t.OlderNode != "" {
-			return nil, fmt.Errorf("the old routes stay in service while node %s runs an earlier release: %w", t.OlderNode, err)
+			return nil, fmt.Errorf("the old routes stay in service while node %s runs an earlier release: %w",
+				t.OlderNode, err)
 		}
 		bad := map[string]bool{}
 		for _, mistake := range t.mistakes(ctx, &spec, problem) {
@@ -191,7 +192,9 @@ func (t *Table) leaveOut(spec *routetable.Spec, bad map[string]bool) (found bool
 		found = found || bad[o.ID().String()]
 		return bad[o.ID().String()]
 	}
-	spec.Listeners = slices.DeleteFunc(slices.Clone(spec.Listeners), func(l routetable.Listener) bool { return isBad(&l) })
+	spec.Listeners = slices.DeleteFunc(slices.Clone(spec.Listeners), func(l routetable.Listener) bool {
+		return isBad(&l)
+	})
 	spec.Limits = slices.DeleteFunc(slices.Clone(spec.Limits), func(l routetable.Limit) bool { return isBad(&l) })
 	spec.Routes = slices.DeleteFunc(slices.Clone(spec.Routes), func(r routetable.Route) bool {
 		return isBad(&r) && reflect.DeepEqual(r, t.StandIn(&r))

@@ -158,7 +158,8 @@ func (t *Tracker) Report(now time.Time, filling map[string]Slot, changesOf func(
 		if known := lines[route]; known != nil {
 			line = *known
 		}
-		line.steps = append(line.steps, line.stepOf(t.slot, &s)) // beyond the length of the original, which stays as it is
+		// The step lies beyond the length of the original, which stays as it is.
+		line.steps = append(line.steps, line.stepOf(t.slot, &s))
 		lines[route] = &line
 	}
 	unrouted := lines[""]

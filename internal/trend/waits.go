@@ -16,9 +16,12 @@ const (
 	// least 500 ms, and two to four times as long as the median.
 	slowClasses = 2
 
-	forgetting   = 1 - float64(SlotLength)/float64(10*time.Minute) // what remains of the usual waits after a slot
-	minKnownFor  = int(14 * time.Second / SlotLength)              // slots from the first request until waits are judged
-	maxSlowSlots = int(30 * time.Minute / SlotLength)              // after this many slots, a slow route counts as usual
+	// forgetting is the share of the usual waits that remains after a slot.
+	forgetting = 1 - float64(SlotLength)/float64(10*time.Minute)
+	// minKnownFor is the number of slots from the first request until waits are judged.
+	minKnownFor = int(14 * time.Second / SlotLength)
+	// After maxSlowSlots slots, a slow route counts as usual.
+	maxSlowSlots = int(30 * time.Minute / SlotLength)
 )
 
 // ClassOf returns the class of a wait.

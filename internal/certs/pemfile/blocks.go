@@ -61,7 +61,8 @@ func blocksIn(data []byte) ([]block, error) {
 			all = append(all, block{kind: kind, line: line, err: errors.New("the block that begins here has no end")})
 			open = at[1]
 		case open < 0:
-			all = append(all, block{kind: kind, line: line, err: errors.New("the block that ends here has no beginning")})
+			err := errors.New("the block that ends here has no beginning")
+			all = append(all, block{kind: kind, line: line, err: err})
 		default:
 			b := &all[len(all)-1]
 			b.err = nil

@@ -50,7 +50,8 @@ func privateKeyIn(path string, data []byte) (*block, error) {
 	}
 	i := slices.IndexFunc(blocks, func(b block) bool { return b.isKey() })
 	if i < 0 {
-		return nil, fmt.Errorf("%s: no private key found: expected -----BEGIN PRIVATE KEY-----%s", path, foundInstead(blocks))
+		return nil, fmt.Errorf("%s: no private key found: expected -----BEGIN PRIVATE KEY-----%s",
+			path, foundInstead(blocks))
 	}
 	switch key := &blocks[i]; {
 	case key.encrypted || key.kind == "ENCRYPTED PRIVATE KEY":
@@ -101,7 +102,9 @@ func sortChain(chain []*x509.Certificate, key publicKey) []*x509.Certificate {
 		last := rest[next]
 		out = append(out, last)
 		rest = slices.Delete(rest, next, next+1)
-		next = slices.IndexFunc(rest, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, last.RawIssuer) })
+		next = slices.IndexFunc(rest, func(c *x509.Certificate) bool {
+			return bytes.Equal(c.RawSubject, last.RawIssuer)
+		})
 	}
 	return append(out, rest...)
 }

@@ -64,7 +64,8 @@ func certificatesIn(path string, data []byte) ([]*x509.Certificate, error) {
 		}
 	}
 	if len(problems) == 0 && len(all) == 0 {
-		problems = append(problems, fmt.Errorf("%s: no certificate found: expected -----BEGIN CERTIFICATE-----%s", path, foundInstead(blocks)))
+		const format = "%s: no certificate found: expected -----BEGIN CERTIFICATE-----%s"
+		problems = append(problems, fmt.Errorf(format, path, foundInstead(blocks)))
 	}
 	if len(problems) > 0 {
 		return nil, errors.Join(problems...)
@@ -85,7 +86,8 @@ func (b *block) certificate() (*x509.Certificate, error) {
 	}
 	data := b.data
 	var first asn1.RawValue
-	if rest, err := asn1.Unmarshal(data, &first); err == nil && b.kind == "TRUSTED CERTIFICATE" { // OpenSSL appends its trust settings
+	// OpenSSL appends its trust settings to a trusted certificate.
+	if rest, err := asn1.Unmarshal(data, &first); err == nil && b.kind == "TRUSTED CERTIFICATE" {
 		data = data[:len(data)-len(rest)]
 	}
 	cert, err := x509.ParseCertificate(data)

@@ -30,7 +30,8 @@ func RevocationLists(path string, data []byte) ([]RevocationList, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%s: no revocation list found: expected -----BEGIN X509 CRL-----%s", path, foundInstead(blocks))
+		return nil, fmt.Errorf("%s: no revocation list found: expected -----BEGIN X509 CRL-----%s",
+			path, foundInstead(blocks))
 	}
 	return all, nil
 }

@@ -48,7 +48,8 @@ func Parse(name string, data []byte) (*Lists, error) {
 }
 
 func parse(der []byte) (*list, error) {
-	signed, err := x509.ParseDERCRL(der) //nolint:staticcheck // ParseRevocationList rejects version 1, which openssl ca writes by default
+	//nolint:staticcheck // ParseRevocationList rejects version 1, which openssl ca writes by default
+	signed, err := x509.ParseDERCRL(der)
 	if err != nil {
 		return nil, errors.New("the revocation list is damaged, or it is not a revocation list")
 	}
@@ -98,7 +99,8 @@ func (all *Lists) checkChain(chain []*x509.Certificate, now time.Time) error {
 			case next.IsZero() || !now.After(next):
 				err = nil
 			case err != nil:
-				err = fmt.Errorf("%w: the list of %q expired at %s", ErrNoCurrentList, cert.Issuer, next.Format(time.RFC3339))
+				err = fmt.Errorf("%w: the list of %q expired at %s",
+					ErrNoCurrentList, cert.Issuer, next.Format(time.RFC3339))
 			}
 		}
 		if err != nil {

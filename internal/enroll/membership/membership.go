@@ -79,5 +79,7 @@ func KnowsPeers(dir, node string) bool {
 	type peer struct{ Name string }
 	var peers []peer
 	data, err := os.ReadFile(filepath.Join(dir, "peers.json"))
-	return err == nil && json.Unmarshal(data, &peers) == nil && slices.ContainsFunc(peers, func(p peer) bool { return p.Name != node })
+	return err == nil && json.Unmarshal(data, &peers) == nil && slices.ContainsFunc(peers, func(p peer) bool {
+		return p.Name != node
+	})
 }

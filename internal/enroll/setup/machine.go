@@ -97,7 +97,8 @@ func (m *machine) checkSettingsWritable() error {
 		return nil
 	}
 	if err := prepareDir(m.settingsDir(), 0o755); err != nil {
-		return withSudoHint(fmt.Errorf("cannot change %s in %s: %w", strings.Join(m.settings.edited, ", "), m.Config, err))
+		edited := strings.Join(m.settings.edited, ", ")
+		return withSudoHint(fmt.Errorf("cannot change %s in %s: %w", edited, m.Config, err))
 	}
 	return nil
 }
@@ -181,7 +182,8 @@ func (m *machine) setDataAside() error {
 		moved = true
 	}
 	if moved {
-		m.note("The node's earlier data was moved to %s. The node fetches its routes and secrets from the mesh.", m.inDataDir(aside))
+		m.note("The node's earlier data was moved to %s. The node fetches its routes and secrets from the mesh.",
+			m.inDataDir(aside))
 	}
 	return nil
 }

@@ -267,7 +267,8 @@ func (m *machine) configure(fromMesh map[string][]string) (config.Config, error)
 	if m.settings.get("mesh-auto") != "" {
 		values["mesh-auto"] = []string{"true"}
 	}
-	if m.settings.get("data-dir") == "" || (m.HasService && absolute(m.settings.get("data-dir")) != m.settings.get("data-dir")) {
+	dataDir := m.settings.get("data-dir")
+	if dataDir == "" || (m.HasService && absolute(dataDir) != dataDir) {
 		values["data-dir"] = []string{m.dataDir}
 	}
 	if path := m.settings.get("mesh-ca"); path != "" && absolute(path) == m.inDataDir("mesh-ca.pem") {

@@ -90,7 +90,8 @@ func (m *machine) start(ctx context.Context) (Result, error) {
 	case isBooting && errors.Is(err, errNoAnswer):
 		m.Queued = true
 	default:
-		return m.Result, fmt.Errorf("the node is set up, but it did not start. 'journalctl -u meshgw' shows why\n%w", err)
+		return m.Result, fmt.Errorf("the node is set up, but it did not start. 'journalctl -u meshgw' shows why\n%w",
+			err)
 	}
 	return m.Result, nil
 }

@@ -43,7 +43,8 @@ func (c *cache) purge(r *http.Request, caller string, decode func(any) error) (a
 	if err != nil {
 		return nil, saved.Problem("purge of "+ask.Route, err)
 	}
-	c.host.Log.Info().Str("route", ask.Route).Str("by", caller).Msg("cache purged") // URLs may have secrets in their queries
+	// The URLs are not logged, because they may have secrets in their queries.
+	c.host.Log.Info().Str("route", ask.Route).Str("by", caller).Msg("cache purged")
 	result := api.Purge{Route: ask.Route, Confirmed: 1, Warnings: warningsOf(p, rules)}
 	if ask.Wait != "" {
 		ctx, cancel := context.WithTimeout(r.Context(), timeout)
@@ -78,7 +79,8 @@ func purgeOf(ask *api.PurgeRequest) (p *purge, err error) {
 	case len(all) > maxPerRequest:
 		return nil, invalid("expected at most %d URLs, prefixes and tags, got %d", maxPerRequest, len(all))
 	case size > maxRequestBytes:
-		return nil, invalid("expected at most %d KiB of URLs, prefixes and tags, got %d bytes", maxRequestBytes>>10, size)
+		return nil, invalid("expected at most %d KiB of URLs, prefixes and tags, got %d bytes",
+			maxRequestBytes>>10, size)
 	}
 	for _, tag := range ask.Tags {
 		if tag == "" || strings.ContainsFunc(tag, httpcache.IsTagSeparator) {

@@ -39,15 +39,18 @@ func New(host *filter.Host, size int64) filter.Feature {
 	c.metrics = newMetrics(c.store)
 	c.routes.Store(&routeSet{})
 	return filter.Feature{
-		Name:     "cache",
-		Build:    c.build,
-		Prepare:  c.prepare,
-		Run:      c.run,
-		States:   []states.Row{{Name: "cache-purges", State: c.purges.saved, File: c.purges.saved.File}},
-		Services: map[string]filter.Service{confirmService: c.purges.confirm, invalidateService: c.invalidations.receive},
-		API:      map[string]filter.AdminHandler{"POST /purge": c.purge},
-		Status:   c.status,
-		Metrics:  c.metrics.all,
+		Name:    "cache",
+		Build:   c.build,
+		Prepare: c.prepare,
+		Run:     c.run,
+		States:  []states.Row{{Name: "cache-purges", State: c.purges.saved, File: c.purges.saved.File}},
+		Services: map[string]filter.Service{
+			confirmService:    c.purges.confirm,
+			invalidateService: c.invalidations.receive,
+		},
+		API:     map[string]filter.AdminHandler{"POST /purge": c.purge},
+		Status:  c.status,
+		Metrics: c.metrics.all,
 	}
 }
 

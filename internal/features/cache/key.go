@@ -179,7 +179,8 @@ func (r *route) appendValue(b []byte, x *exchange.Exchange, s separator) []byte 
 			b = appendTexts(append(with, '@'), x.Claim("iss")) // two issuers may use one value for different users
 		}
 	case "header":
-		if edit := requestEdit(x); edit != nil && slices.ContainsFunc(edit.Set, func(f routetable.Field) bool { return f.Name == s.name }) {
+		edit := requestEdit(x)
+		if edit != nil && slices.ContainsFunc(edit.Set, func(f routetable.Field) bool { return f.Name == s.name }) {
 			r.eachSent(x, s.name, func(value []byte) { b = appendLine(b, value) })
 		} else {
 			b = appendReceived(b, x, s.name) // even if the route removes the header, as it may remove an API key

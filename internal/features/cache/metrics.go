@@ -34,10 +34,14 @@ type metrics struct {
 
 func newMetrics(s *store) *metrics {
 	gauge := func(name, help string, value func(usage) int64) prometheus.Collector {
-		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value(s.usage())) })
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+			return float64(value(s.usage()))
+		})
 	}
 	counter := func(name, help string, value func(usage) int64) prometheus.Collector {
-		return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value(s.usage())) })
+		return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 {
+			return float64(value(s.usage()))
+		})
 	}
 	m := &metrics{requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "meshgw_cache_requests_total",
@@ -47,7 +51,9 @@ func newMetrics(s *store) *metrics {
 		m.requests,
 		gauge("meshgw_cache_entries", "Number of responses in the cache.", func(u usage) int64 { return u.entries }),
 		gauge("meshgw_cache_bytes", "Memory that the cache uses, including responses that are still arriving.", func(u usage) int64 { return u.bytes }),
-		gauge("meshgw_cache_capacity_bytes", "Memory that the cache may use.", func(u usage) int64 { return u.capacity }),
+		gauge("meshgw_cache_capacity_bytes", "Memory that the cache may use.", func(u usage) int64 {
+			return u.capacity
+		}),
 		counter("meshgw_cache_evictions_total", "Responses that were removed from the cache to make room.", func(u usage) int64 { return u.evicted }),
 		counter("meshgw_cache_purged_total", "Responses that were removed from the cache by a purge, or by a request that changed their URL.", func(u usage) int64 { return u.purged }),
 	}

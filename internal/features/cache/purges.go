@@ -54,8 +54,9 @@ type appliedPurge struct {
 
 func newPurges(now func() time.Time, apply func([]*purge)) *purges {
 	acceptAll := func(string, []byte) error { return nil } // decodePurge copes with any content
+	bounds := owned.Bounds{Entries: maxPurges, Key: maxKey, Content: maxRecord, Bytes: maxStateBytes}
 	p := &purges{
-		values:  owned.NewMap(owned.Bounds{Entries: maxPurges, Key: maxKey, Content: maxRecord, Bytes: maxStateBytes}, acceptAll),
+		values:  owned.NewMap(bounds, acceptAll),
 		now:     now,
 		apply:   apply,
 		applied: map[string]appliedPurge{},

@@ -41,7 +41,8 @@ func (c *call) read(proxy filter.Proxy, x *exchange.Exchange, applicable []*live
 	isRequired := hasParameters && slices.ContainsFunc(applicable, requiresParameters)
 	switch {
 	case isRequired && isCompressed(x.Fields):
-		x.Result.Reject(*problem.Invalid(http.StatusUnsupportedMediaType, "The route's token limit cannot read a compressed request: send it without Content-Encoding."))
+		const detail = "The route's token limit cannot read a compressed request: send it without Content-Encoding."
+		x.Result.Reject(*problem.Invalid(http.StatusUnsupportedMediaType, detail))
 		return
 	case isRequired:
 		pieces = proxy.RequireBody(x, longestRequest)
@@ -64,7 +65,8 @@ func (c *call) read(proxy filter.Proxy, x *exchange.Exchange, applicable []*live
 	needsReadableBody := isRequired && c.operation == llmusage.Completion
 	if needsReadableBody && !isReadable && x.Result.Problem == nil {
 		// The server might still understand the body, for example in UTF-16, and send a stream without a usage.
-		x.Result.Reject(*problem.Invalid(http.StatusBadRequest, "The route's token limit needs a request body that is one JSON object in UTF-8, and smaller than 64 MiB."))
+		const detail = "The route's token limit needs a request body that is one JSON object in UTF-8, and smaller than 64 MiB."
+		x.Result.Reject(*problem.Invalid(http.StatusBadRequest, detail))
 	}
 }
 

@@ -49,7 +49,10 @@ func (l *limits) run(ctx context.Context) {
 // Request implements filter.Filter.
 func (l *limits) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 	if x.Upgrade != nil && slices.ContainsFunc(x.Rule.CostLimits, enforcesTokens) {
-		x.Result.Reject(problem.Error{Code: problem.Denied, Detail: "The route limits tokens, which cannot be counted after a switch of protocols."})
+		x.Result.Reject(problem.Error{
+			Code:   problem.Denied,
+			Detail: "The route limits tokens, which cannot be counted after a switch of protocols.",
+		})
 		return nil, nil
 	}
 	applicable := limitsFor(x)

@@ -94,7 +94,8 @@ func (p *pages) fetch(x *exchange.Exchange, page *routetable.PageRule) *filter.R
 		return nil
 	}
 	// Validators and caching headers describe the page's own URL, not the URL that the client has asked for.
-	r.Fields = appendNamed(nil, r.Fields, "content-type", "content-language", "content-encoding", "content-security-policy", "location")
+	r.Fields = appendNamed(nil, r.Fields,
+		"content-type", "content-language", "content-encoding", "content-security-policy", "location")
 	if !page.UsePageStatus {
 		r.Status = x.Result.Status
 	}

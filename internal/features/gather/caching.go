@@ -64,8 +64,9 @@ func policyOf(r *Response, authorized bool, now time.Time) policy {
 	fields := headersOf(r)
 	d := fieldvalue.ParseDirectives(fields, "cache-control")
 	p := policy{
-		noStore:         fieldvalue.Mentions(fields, "cache-control", "no-store"),
-		noCache:         fieldvalue.Mentions(fields, "cache-control", "no-cache") || fieldvalue.ParseDirectives(fields, "pragma").NoCache,
+		noStore: fieldvalue.Mentions(fields, "cache-control", "no-store"),
+		noCache: fieldvalue.Mentions(fields, "cache-control", "no-cache") ||
+			fieldvalue.ParseDirectives(fields, "pragma").NoCache,
 		private:         fieldvalue.Mentions(fields, "cache-control", "private"),
 		public:          d.Public,
 		noTransform:     d.NoTransform,
@@ -97,7 +98,8 @@ func (p *policy) setLifetime(fields []message.Field, d *fieldvalue.Directives, n
 	_, expiries := message.Named(fields, "expires")
 	p.hasLifetime = d.MaxAge.Present || d.SharedMaxAge.Present || expiries > 0
 	p.fresh = seconds(d.MaxAge.Duration)
-	if expires, valid := fieldvalue.Date(fields, "expires"); valid && !d.MaxAge.Present { // an invalid date is in the past
+	// An invalid date is in the past.
+	if expires, valid := fieldvalue.Date(fields, "expires"); valid && !d.MaxAge.Present {
 		if date, valid := fieldvalue.Date(fields, "date"); valid {
 			now = date
 		}

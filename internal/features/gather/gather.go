@@ -52,15 +52,26 @@ func (g *gatherer) Request(x *exchange.Exchange) (*filter.Response, filter.Hook)
 // required part has failed.
 func (g *gatherer) fetch(x *exchange.Exchange) ([]Response, bool) {
 	if g.proxy.IsSubrequest(x) {
-		return nil, x.Result.Reject(problem.Error{Code: problem.ForwardLoop, Detail: "A part of a gathered response cannot be gathered itself."})
+		return nil, x.Result.Reject(problem.Error{
+			Code:   problem.ForwardLoop,
+			Detail: "A part of a gathered response cannot be gathered itself.",
+		})
 	}
 	if string(x.Method) != "GET" && !x.IsHead() {
 		allowed := message.Append(nil, "allow", []byte("GET, HEAD"))
-		return nil, x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: 405, Detail: "The route gathers responses: only GET and HEAD are allowed.", Fields: allowed})
+		return nil, x.Result.Reject(problem.Error{
+			Code:   problem.BadRequest,
+			Status: 405,
+			Detail: "The route gathers responses: only GET and HEAD are allowed.",
+			Fields: allowed,
+		})
 	}
 	targets, ok := g.targets(x.UpstreamPath)
 	if !ok {
-		return nil, x.Result.Reject(problem.Error{Code: problem.BadRequest, Detail: "The path does not lead to valid paths for the parts of the response."})
+		return nil, x.Result.Reject(problem.Error{
+			Code:   problem.BadRequest,
+			Detail: "The path does not lead to valid paths for the parts of the response.",
+		})
 	}
 	responses := make([]Response, len(g.parts))
 	requests := make([]filter.Subrequest, len(g.parts))
@@ -81,7 +92,8 @@ func (g *gatherer) fetch(x *exchange.Exchange) ([]Response, bool) {
 	}
 	for i := range responses {
 		if r := &responses[i]; g.parts[i].Required && !r.IsSuccess() {
-			return nil, x.Result.Reject(problem.Error{Code: problem.UpstreamReset, Detail: fmt.Sprintf("The required part %s of the response failed with status %d.", r.Name, r.Status)})
+			detail := fmt.Sprintf("The required part %s of the response failed with status %d.", r.Name, r.Status)
+			return nil, x.Result.Reject(problem.Error{Code: problem.UpstreamReset, Detail: detail})
 		}
 	}
 	return responses, true

@@ -31,13 +31,20 @@ func (f *feature) backchannel(x *exchange.Exchange, methods []*method) *filter.R
 	keys, err := f.keysOfLogoutToken(methods, form.Get("logout_token"))
 	if err != nil {
 		f.count("backchannel_logout", false)
-		x.Result.Reject(problem.Error{Code: problem.BadRequest, Detail: "The logout token is not valid: " + err.Error() + "."})
+		x.Result.Reject(problem.Error{
+			Code:   problem.BadRequest,
+			Detail: "The logout token is not valid: " + err.Error() + ".",
+		})
 		return nil
 	}
 	_, err = f.ended.end(f.node.Now().UnixMilli(), keys...)
 	f.count("backchannel_logout", err == nil)
 	if err != nil {
-		x.Result.Reject(problem.Error{Code: problem.LoginFailed, Status: http.StatusServiceUnavailable, Detail: "The logout is in effect, but could not be saved."})
+		x.Result.Reject(problem.Error{
+			Code:   problem.LoginFailed,
+			Status: http.StatusServiceUnavailable,
+			Detail: "The logout is in effect, but could not be saved.",
+		})
 		return nil
 	}
 	return &filter.Response{Status: http.StatusOK, Fields: message.Append(nil, "cache-control", []byte("no-store"))}

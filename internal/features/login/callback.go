@@ -156,7 +156,8 @@ func (m *method) redeem(p *provider, code string, a attempt) (s *session, idToke
 		return config.Exchange(ctx, code, oauth2.VerifierOption(a.Verifier))
 	})
 	if isRefusal(err) && refusalCode(err) != "" { // any client can send a wrong code
-		return nil, "", stale(fmt.Sprintf("the code was not accepted for the redirect URI %s: %v", a.RedirectURI, describeTokenError(err)))
+		const format = "the code was not accepted for the redirect URI %s: %v"
+		return nil, "", stale(fmt.Sprintf(format, a.RedirectURI, describeTokenError(err)))
 	}
 	if err != nil {
 		return nil, "", describeTokenError(err)

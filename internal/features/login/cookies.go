@@ -88,7 +88,8 @@ type cookie struct{ name, path, domain string }
 
 // set appends a Set-Cookie header.
 func (c cookie) set(fields []message.Field, x *exchange.Exchange, value string, lasts time.Duration) []message.Field {
-	text := fmt.Appendf(nil, "%s=%s; Path=%s; Max-Age=%d; HttpOnly; SameSite=Lax", c.name, value, c.path, int64(lasts/time.Second))
+	text := fmt.Appendf(nil, "%s=%s; Path=%s; Max-Age=%d; HttpOnly; SameSite=Lax",
+		c.name, value, c.path, int64(lasts/time.Second))
 	if c.domain != "" {
 		text = append(text, "; Domain="+c.domain...)
 	}

@@ -138,12 +138,13 @@ func (m *method) begin(x *exchange.Exchange, path, try string) ([]message.Field,
 	}
 	inCookie, inState := m.destinations(x, path)
 	state := rand.Text()[:randomInState] + try + m.seal(inState, "state", string(x.Host))
+	origin := headers.SchemeOf(x.HTTPS) + "://" + string(x.PublicAuthority(x.Authority))
 	a := attempt{
 		destination: inCookie,
 		Method:      m.name,
 		Nonce:       rand.Text(),
 		Verifier:    oauth2.GenerateVerifier(),
-		RedirectURI: headers.SchemeOf(x.HTTPS) + "://" + string(x.PublicAuthority(x.Authority)) + string(x.Proxied.Prefix) + callbackPath,
+		RedirectURI: origin + string(x.Proxied.Prefix) + callbackPath,
 		End:         m.node.Now().Add(attemptLifetime).UnixMilli(),
 	}
 	config := oauth2.Config{ClientID: m.id, Endpoint: oauth2.Endpoint{AuthURL: p.AuthURL}, Scopes: m.scopes, RedirectURL: a.RedirectURI}

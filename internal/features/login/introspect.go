@@ -183,7 +183,8 @@ func (in *introspector) ask(token string) (claims, error) {
 	case refusalCode(err) == "unsupported_token_type":
 		return nil, nil // some providers say so about a JWT, which any client can send
 	case blamesClient(err):
-		return nil, fmt.Errorf("the introspection endpoint answered with status %d; check client_id and client_secret", refusal.Response.StatusCode)
+		return nil, fmt.Errorf("the introspection endpoint answered with status %d; check client_id and client_secret",
+			refusal.Response.StatusCode)
 	case isAnswer:
 		return nil, fmt.Errorf("the introspection endpoint answered with status %d", refusal.Response.StatusCode)
 	case err != nil:

@@ -91,7 +91,13 @@ func New(node *filter.Host, cfg Config) filter.Feature {
 		cfg:       cfg,
 		ended:     newEndedLogins(now, maxEnded),
 		providers: newProviders(node, cfg),
-		keys:      rotating.New(rotating.Config{Name: "login-keys", File: "login-keys.snapshot", Lifetime: maxLifetime, Now: now, Push: cfg.Push}),
+		keys: rotating.New(rotating.Config{
+			Name:     "login-keys",
+			File:     "login-keys.snapshot",
+			Lifetime: maxLifetime,
+			Now:      now,
+			Push:     cfg.Push,
+		}),
 		sessions:  bounded.New[*openedSession](node, cacheShare),
 		tokens:    bounded.New[claims](node, cacheShare),
 		logouts:   bounded.New[int](node, cacheShare),
@@ -262,18 +268,28 @@ func (f *feature) lacks(rules []*routetable.Rule) (all []api.Mistake) {
 			if secret, err := c.secret(); err != nil {
 				all = append(all, api.Mistake{Object: object, Field: field, Detail: err.Error()})
 			} else if secret.Issuer == "" && !c.hasProgramsSecret() {
-				all = append(all, api.Mistake{Object: object, Field: field, Detail: secretNotBound + c.secretOwner(), Warning: true})
+				all = append(all, api.Mistake{
+					Object:  object,
+					Field:   field,
+					Detail:  secretNotBound + c.secretOwner(),
+					Warning: true,
+				})
 			}
 			if _, _, err := f.providers.loadCAs(c.ca); err != nil {
 				all = append(all, api.Mistake{Object: object, Field: "auth." + c.kind + ".ca", Detail: err.Error()})
 			}
 			if c.kind == "login" && f.isCutOff() {
-				all = append(all, api.Mistake{Object: object, Field: "auth.login", Detail: keysNotShared, Warning: true})
+				warning := api.Mistake{Object: object, Field: "auth.login", Detail: keysNotShared, Warning: true}
+				all = append(all, warning)
 			}
 		}
 		for _, a := range rule.Auth {
 			if err := CheckCookieDomain(a.Login); err != nil {
-				all = append(all, api.Mistake{Object: rule.Spec.ID().String(), Field: "auth.login.cookie_domain", Detail: err.Error()})
+				all = append(all, api.Mistake{
+					Object: rule.Spec.ID().String(),
+					Field:  "auth.login.cookie_domain",
+					Detail: err.Error(),
+				})
 			}
 		}
 	}

@@ -76,8 +76,13 @@ func loggedOut(x *exchange.Exchange, fields []message.Field, next string) *filte
 		var body bytes.Buffer
 		encoder := json.NewEncoder(&body)
 		encoder.SetEscapeHTML(false)
-		_ = encoder.Encode(map[string]string{"detail": title + ".", "logout_url": cmp.Or(next, ownPath(x, logoutPath))}) // strings always encode
-		return &filter.Response{Status: http.StatusOK, Fields: message.Append(fields, "content-type", []byte("application/json")), Body: body.Bytes()}
+		answer := map[string]string{"detail": title + ".", "logout_url": cmp.Or(next, ownPath(x, logoutPath))}
+		_ = encoder.Encode(answer) // strings always encode
+		return &filter.Response{
+			Status: http.StatusOK,
+			Fields: message.Append(fields, "content-type", []byte("application/json")),
+			Body:   body.Bytes(),
+		}
 	case next != "":
 		return &filter.Response{Status: http.StatusSeeOther, Fields: message.Append(fields, "location", []byte(next))}
 	}
@@ -157,7 +162,12 @@ func (m *method) logoutURL(x *exchange.Exchange) string {
 	sealed := string(x.StickyCookie(m.hintCookie(x).name))
 	_ = m.open(sealed, &idToken, "hint", m.scope, string(m.site(x))) // the hint is optional
 	query := to.Query()
-	for name, value := range map[string]string{"client_id": m.id, "id_token_hint": idToken, "post_logout_redirect_uri": m.spec.AfterLogout} {
+	params := map[string]string{
+		"client_id":                m.id,
+		"id_token_hint":            idToken,
+		"post_logout_redirect_uri": m.spec.AfterLogout,
+	}
+	for name, value := range params {
 		if value != "" && !query.Has(name) {
 			query.Set(name, value)
 		}

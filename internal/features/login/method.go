@@ -53,7 +53,8 @@ func (f *feature) newMethod(rule *routetable.Rule, spec *routetable.Login) *meth
 	}
 	if len(spec.Scopes) > 0 {
 		others := slices.Compact(slices.Sorted(slices.Values(spec.Scopes)))
-		m.scopes = append([]string{"openid"}, slices.DeleteFunc(others, func(s string) bool { return s == "openid" })...)
+		others = slices.DeleteFunc(others, func(s string) bool { return s == "openid" })
+		m.scopes = append([]string{"openid"}, others...)
 	}
 	m.needed = append(m.claimNames(), rule.ClaimsInUse()...)
 	if spec.AccessTokenHeader != "" {
@@ -65,7 +66,8 @@ func (f *feature) newMethod(rule *routetable.Rule, spec *routetable.Login) *meth
 	// A parameter can ask for a stronger login, so a login without the parameter must not do for this route.
 	m.scope = fmt.Sprintf("%q %q %q %q", m.issuer, m.id, m.scopes, spec.Parameters)
 	domain := spec.Domain()
-	if spec.DiscoveryURL != "" || domain != "" { // another discovery document has other keys, and so vouches for other users
+	// Another discovery document has other keys, and so vouches for other users.
+	if spec.DiscoveryURL != "" || domain != "" {
 		m.scope += fmt.Sprintf(" %q %q", spec.DiscoveryURL, domain)
 	}
 	sum := sha256.Sum256([]byte(m.scope))

@@ -80,7 +80,9 @@ func discover(ctx context.Context, from source, client *http.Client) (*provider,
 			return nil, fmt.Errorf("the document names the endpoint %.200q, which is not an https:// URL", address)
 		}
 	}
-	p.Algorithms = slices.DeleteFunc(p.Algorithms, func(name string) bool { return name == "none" || strings.HasPrefix(name, "HS") })
+	p.Algorithms = slices.DeleteFunc(p.Algorithms, func(name string) bool {
+		return name == "none" || strings.HasPrefix(name, "HS")
+	})
 	slow := *client
 	slow.Transport = &paced{RoundTripper: slow.Transport}
 	p.keys = oidc.NewRemoteKeySet(oidc.ClientContext(ctx, &slow), p.JWKSURL) // the key set outlives ctx

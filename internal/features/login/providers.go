@@ -75,7 +75,9 @@ func (ps *providers) retain(inUse map[source]bool) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	maps.DeleteFunc(ps.bySource, func(s source, _ discovery) bool { return !inUse[s] })
-	maps.DeleteFunc(ps.failures, func(key callKey, f failure) bool { return !inUse[key.source] || time.Since(f.at) > failureShownFor })
+	maps.DeleteFunc(ps.failures, func(key callKey, f failure) bool {
+		return !inUse[key.source] || time.Since(f.at) > failureShownFor
+	})
 	maps.DeleteFunc(ps.secretInBody, func(key callKey, _ bool) bool { return !inUse[key.source] })
 	for s := range inUse {
 		if _, known := ps.bySource[s]; !known {
@@ -231,7 +233,8 @@ func (ps *providers) problems() (all []string) {
 	}
 	for key, last := range ps.failures {
 		if time.Since(last.at) < failureShownFor {
-			all = append(all, fmt.Sprintf("%s: the last call to %s for the client %s failed: %s", key.method, key.issuer, key.client, last.reason))
+			const format = "%s: the last call to %s for the client %s failed: %s"
+			all = append(all, fmt.Sprintf(format, key.method, key.issuer, key.client, last.reason))
 		}
 	}
 	slices.Sort(all)

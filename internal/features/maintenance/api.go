@@ -90,7 +90,8 @@ func warningsFor(host string, rules []*routetable.Rule) []string {
 		}
 	}
 	if len(tcp) > 0 {
-		return []string{"maintenance mode applies only to HTTP requests, so these routes keep forwarding connections: " + strings.Join(tcp, ", ")}
+		const warning = "maintenance mode applies only to HTTP requests, so these routes keep forwarding connections: "
+		return []string{warning + strings.Join(tcp, ", ")}
 	}
 	if !hasHTTP {
 		return []string{fmt.Sprintf("no route serves %s: check the spelling", host)}

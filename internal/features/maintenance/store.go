@@ -33,7 +33,8 @@ type store struct {
 
 func newStore(now func() time.Time) *store {
 	acceptAll := func(string, []byte) error { return nil } // newEntry copes with any content
-	s := &store{values: owned.NewMap(owned.Bounds{Entries: maxHosts, Key: maxHost, Content: maxRecord, Bytes: maxBytes}, acceptAll)}
+	bounds := owned.Bounds{Entries: maxHosts, Key: maxHost, Content: maxRecord, Bytes: maxBytes}
+	s := &store{values: owned.NewMap(bounds, acceptAll)}
 	s.saved = saved.NewMap(saved.MapConfig{
 		File:    "maintenance.snapshot",
 		Values:  s.values,

@@ -79,7 +79,8 @@ const (
 )
 
 // ErrTooLarge is returned for a request that exceeds a bound.
-var ErrTooLarge = fmt.Errorf("the request has more than 4 MiB, %d descriptors, or %d entries in a descriptor", maxDescriptors, maxEntries)
+var ErrTooLarge = fmt.Errorf("the request has more than 4 MiB, %d descriptors, or %d entries in a descriptor",
+	maxDescriptors, maxEntries)
 
 // prefixLength is the size of what gRPC puts before a message: a flag for compression, and the length.
 const prefixLength = 5
@@ -207,7 +208,9 @@ func AppendResponse(b []byte, all []Status, retryAfter string) []byte {
 		b = appendMessage(b, 2, all[i].append)
 	}
 	if retryAfter != "" {
-		b = appendMessage(b, 3, func(b []byte) []byte { return appendText(appendText(b, 1, "retry-after"), 2, retryAfter) })
+		b = appendMessage(b, 3, func(b []byte) []byte {
+			return appendText(appendText(b, 1, "retry-after"), 2, retryAfter)
+		})
 	}
 	binary.BigEndian.PutUint32(b[begin+1:], uint32(len(b)-begin-prefixLength))
 	return b

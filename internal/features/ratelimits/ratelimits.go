@@ -44,7 +44,10 @@ func New(host *filter.Host) filter.Feature {
 func Answer(x *exchange.Exchange, limiter filter.Limiter, draining bool) (response []byte, ok bool) {
 	isHealthCheck := string(x.Path) == routetable.HealthCheckMethod
 	if !x.GRPC || (string(x.Path) != routetable.RateLimitMethod && !isHealthCheck) {
-		return nil, x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "This route only answers " + routetable.RateLimitMethod + " and gRPC health checks."})
+		return nil, x.Result.Reject(problem.Error{
+			Code:   problem.NoRoute,
+			Detail: "This route only answers " + routetable.RateLimitMethod + " and gRPC health checks.",
+		})
 	}
 	body, err := x.ReadBody(MaxSize + 1)
 	if errors.Is(err, exchange.ErrOutOfMemory) { // after another error, Read fails because a part is missing
@@ -59,7 +62,10 @@ func Answer(x *exchange.Exchange, limiter filter.Limiter, draining bool) (respon
 		if errors.Is(err, ErrTooLarge) {
 			code = problem.TooLarge
 		}
-		return nil, x.Result.Reject(problem.Error{Code: code, Detail: "The rate limit service cannot answer: " + err.Error() + "."})
+		return nil, x.Result.Reject(problem.Error{
+			Code:   code,
+			Detail: "The rate limit service cannot answer: " + err.Error() + ".",
+		})
 	}
 	statuses, retryAfter := decideCall(x, limiter, request)
 	return AppendResponse(nil, statuses, retryAfter), true
@@ -146,7 +152,8 @@ func (l *descriptorLimit) status() Status {
 	}
 	s := Status{Name: l.Name, Per: l.Per, Reset: l.Per}
 	if !l.Blocked {
-		s.Requests = int64(math.Round(l.Quotas[0].Rate * l.Per.Seconds())) // Envoy's units can't express a longer window
+		// Envoy's units can't express a longer window.
+		s.Requests = int64(math.Round(l.Quotas[0].Rate * l.Per.Seconds()))
 		if l.Quotas[0].Monthly {
 			s.Requests = int64(l.Quotas[0].Burst)
 		}

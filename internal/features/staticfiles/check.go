@@ -46,14 +46,16 @@ func checkFiles(roots files.Dirs, spec *routetable.Files) (field string, err err
 	}
 	defer func() { _ = root.Close() }()
 	if _, err := sizeOfPage(root, spec.Fallback); err != nil {
-		return "files.fallback", fmt.Errorf("the fallback cannot be sent: %w", explain(path.Join(spec.Dir, spec.Fallback), roots, err))
+		return "files.fallback", fmt.Errorf("the fallback cannot be sent: %w",
+			explain(path.Join(spec.Dir, spec.Fallback), roots, err))
 	}
 	size, err := sizeOfPage(root, spec.NotFound)
 	if size > maxNotFoundPage {
 		err = errPageTooLarge
 	}
 	if err != nil {
-		return "files.not_found", fmt.Errorf("the page for missing files cannot be sent: %w", explain(path.Join(spec.Dir, spec.NotFound), roots, err))
+		return "files.not_found", fmt.Errorf("the page for missing files cannot be sent: %w",
+			explain(path.Join(spec.Dir, spec.NotFound), roots, err))
 	}
 	return "", nil
 }
@@ -86,7 +88,8 @@ func checkImmutable(roots files.Dirs, route *routetable.Route, report func(field
 		case isAbsent(err):
 			report(field, fmt.Errorf("matches no file, because %s does not exist%s", name, prefixHint(route, immutable)))
 		case isRefusedLink(err):
-			report(field, fmt.Errorf("matches no file, because %s is not served: %w; give this path a route of its own", name, errLink))
+			const format = "matches no file, because %s is not served: %w; give this path a route of its own"
+			report(field, fmt.Errorf(format, name, errLink))
 		}
 	}
 }
@@ -96,7 +99,8 @@ func prefixHint(route *routetable.Route, written string) string {
 	for _, m := range route.Match {
 		prefix := strings.TrimSuffix(m.PathPrefix, "/")
 		if rest, found := strings.CutPrefix(written+"/", prefix+"/"); found && prefix != "" {
-			return fmt.Sprintf(": paths are relative to dir and lack the route's path_prefix, so try %s", path.Clean("/"+rest))
+			return fmt.Sprintf(": paths are relative to dir and lack the route's path_prefix, so try %s",
+				path.Clean("/"+rest))
 		}
 	}
 	return ""

@@ -38,7 +38,8 @@ func isGzippedSVG(name, mediaType string) bool {
 // isCompressed reports whether a media type is compressed in itself, so that files have no precompressed copies.
 func isCompressed(mediaType string) bool {
 	switch mediaType {
-	case "image/png", "image/jpeg", "image/gif", "image/webp", "image/avif", "font/woff", "font/woff2", "audio/mpeg", "application/zip", "application/gzip":
+	case "image/png", "image/jpeg", "image/gif", "image/webp", "image/avif",
+		"font/woff", "font/woff2", "audio/mpeg", "application/zip", "application/gzip":
 		return true
 	}
 	return strings.HasPrefix(mediaType, "video/")
@@ -49,8 +50,13 @@ var builtInTypes = map[string]string{
 	".html": "text/html; charset=utf-8",
 	".htm":  "text/html; charset=utf-8",
 	".css":  "text/css; charset=utf-8",
-	".js":   "text/javascript; charset=utf-8", ".mjs": "text/javascript; charset=utf-8", ".cjs": "text/javascript; charset=utf-8",
-	".txt": "text/plain; charset=utf-8", ".text": "text/plain; charset=utf-8", ".log": "text/plain; charset=utf-8", ".asc": "text/plain; charset=utf-8",
+	".js":   "text/javascript; charset=utf-8",
+	".mjs":  "text/javascript; charset=utf-8",
+	".cjs":  "text/javascript; charset=utf-8",
+	".txt":  "text/plain; charset=utf-8",
+	".text": "text/plain; charset=utf-8",
+	".log":  "text/plain; charset=utf-8",
+	".asc":  "text/plain; charset=utf-8",
 	".md":   "text/markdown; charset=utf-8",
 	".csv":  "text/csv; charset=utf-8",
 	".ics":  "text/calendar; charset=utf-8",

@@ -34,15 +34,25 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 	case 304:
 		return &filter.Response{Status: status, Fields: l.cacheFields(f), VariesByEncoding: l.variesByEncoding}, nil, nil
 	case 412:
-		x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: status, Detail: "The file does not meet the request's precondition."})
+		x.Result.Reject(problem.Error{
+			Code:   problem.BadRequest,
+			Status: status,
+			Detail: "The file does not meet the request's precondition.",
+		})
 		return nil, nil, nil
 	case 416:
 		size := message.Append(nil, "content-range", fmt.Appendf(nil, "bytes */%d", f.size))
-		x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: status, Detail: "The range is invalid or lies outside the file.", Fields: size})
+		x.Result.Reject(problem.Error{
+			Code:   problem.BadRequest,
+			Status: status,
+			Detail: "The range is invalid or lies outside the file.",
+			Fields: size,
+		})
 		return nil, nil, nil
 	}
 	// A slow client holds either a buffer, or the content even after it has left the cache.
-	if held := min(f.size, bufferSize); held > freeBody && !x.IsHead() && !filter.ReserveResponse(x, int(held), f.size) {
+	held := min(f.size, bufferSize)
+	if held > freeBody && !x.IsHead() && !filter.ReserveResponse(x, int(held), f.size) {
 		filter.RejectOutOfMemory(x)
 		return nil, nil, nil
 	}
@@ -72,7 +82,8 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 func wholeResponse(f *file, l labels) *filter.Response {
 	shared := f.whole.Load()
 	if shared == nil || shared.labels != l {
-		shared = &sharedResponse{filter.Response{Status: 200, Fields: l.bodyFields(f), Body: f.content, VariesByEncoding: l.variesByEncoding}, l}
+		response := filter.Response{Status: 200, Fields: l.bodyFields(f), Body: f.content, VariesByEncoding: l.variesByEncoding}
+		shared = &sharedResponse{response, l}
 		f.whole.Store(shared)
 	}
 	return &shared.Response
@@ -118,7 +129,11 @@ func (l labels) vary() string {
 
 // appendField is like message.Append, but does not copy the name.
 func appendField(fields []message.Field, name string, value []byte) []message.Field {
-	return append(fields, message.Field{Name: message.UnsafeBytes(name), Value: value, ID: message.Identify(message.UnsafeBytes(name))})
+	return append(fields, message.Field{
+		Name:  message.UnsafeBytes(name),
+		Value: value,
+		ID:    message.Identify(message.UnsafeBytes(name)),
+	})
 }
 
 // appendText appends a header unless its value is empty.

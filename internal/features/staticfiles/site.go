@@ -73,7 +73,12 @@ func (s *site) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 	}
 	if !isRead {
 		allow := message.Append(nil, "allow", []byte("GET, HEAD"))
-		x.Result.Reject(problem.Error{Code: problem.BadRequest, Status: 405, Detail: "Static files only support GET and HEAD.", Fields: allow})
+		x.Result.Reject(problem.Error{
+			Code:   problem.BadRequest,
+			Status: 405,
+			Detail: "Static files only support GET and HEAD.",
+			Fields: allow,
+		})
 		return nil, nil
 	}
 	s.lookups <- struct{}{}
@@ -99,7 +104,8 @@ func (s *site) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 
 // isMissing reports whether err means that the route has no file for a request.
 func isMissing(err error) bool {
-	return slices.ContainsFunc([]error{errNotFound, errRefused, errIsDirectory, errNotRegular, errLink, errNoDirectory}, func(missing error) bool {
+	reasons := []error{errNotFound, errRefused, errIsDirectory, errNotRegular, errLink, errNoDirectory}
+	return slices.ContainsFunc(reasons, func(missing error) bool {
 		return errors.Is(err, missing)
 	})
 }
@@ -209,7 +215,8 @@ func (s *site) isImmutable(name string) bool {
 // for scripts and images.
 func acceptsHTML(fields []message.Field) bool {
 	for member := range fieldvalue.Members(fields, "accept") {
-		if mediaType, parameters := message.CutByte(member, ';'); message.EqualFold(message.TrimBlanks(mediaType), "text/html") {
+		mediaType, parameters := message.CutByte(member, ';')
+		if message.EqualFold(message.TrimBlanks(mediaType), "text/html") {
 			_, weight, hasWeight := bytes.Cut(parameters, []byte("q="))
 			return !hasWeight || len(bytes.Trim(weight, "0. ")) > 0
 		}

@@ -56,7 +56,9 @@ func (r *Rules) DistrustsEmail(c Claims) bool { return !r.AllowUnverifiedEmail &
 // IsEmailUnverified reports whether the provider says that it has not verified the user's address. Many providers
 // never send email_verified, so a missing claim does not count.
 func IsEmailUnverified(c Claims) bool {
-	return slices.ContainsFunc(c.Claim("email_verified"), func(value string) bool { return value == "0" || strings.EqualFold(value, "false") })
+	return slices.ContainsFunc(c.Claim("email_verified"), func(value string) bool {
+		return value == "0" || strings.EqualFold(value, "false")
+	})
 }
 
 // hasAny reports whether a claim has one of the allowed values. Scopes are separated by spaces (RFC 8693, section 4.2),

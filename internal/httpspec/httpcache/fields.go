@@ -40,7 +40,8 @@ func StoredFields(fields []message.Field, received time.Time) []message.Field {
 // isEndToEnd reports whether a header describes the response, rather than one connection or one request.
 func isEndToEnd(f *message.Field) bool {
 	switch f.ID {
-	case message.HopByHop, message.Internal, message.Connection, message.ContentLength, message.TransferEncoding, message.Upgrade,
+	case message.HopByHop, message.Internal, message.Connection, message.ContentLength,
+		message.TransferEncoding, message.Upgrade,
 		message.Trailer, message.TE, message.RequestID:
 		return false
 	}

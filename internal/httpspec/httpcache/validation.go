@@ -60,7 +60,8 @@ func IsNotModified(request []message.Field, status int, response []message.Field
 
 // NotModifiedFields returns the headers of the 304 that replaces a response.
 func NotModifiedFields(response []message.Field) []message.Field {
-	return Without(response, "content-type", "content-encoding", "content-language", "content-range", "content-md5", "content-digest")
+	return Without(response,
+		"content-type", "content-encoding", "content-language", "content-range", "content-md5", "content-digest")
 }
 
 // SelectRange applies the Range and If-Range of a request to a complete response with status 200.

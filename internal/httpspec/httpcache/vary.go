@@ -18,7 +18,8 @@ func varyOf(fields []message.Field) (names []string, ok bool) {
 	for member := range fieldvalue.Members(fields, "vary") {
 		name := strings.ToLower(string(member))
 		switch name {
-		case "*", "x-request-id", "traceparent", "x-forwarded-for", "via": // the gateway writes these headers for each request
+		case "*", "x-request-id", "traceparent", "x-forwarded-for", "via":
+			// The gateway writes these headers for each request.
 			return nil, false
 		}
 		if !message.IsToken(member) {

@@ -21,16 +21,22 @@ const (
 var (
 	freePath = regexp.MustCompile(pathEnding(
 		// Counting tokens and rendering prompts.
-		`count_tokens`, `input_tokens`, `[^/]+:(countTokens|computeTokens)`, `tokenize`, `detokenize`, `apply-template`, `completions/render`,
+		`count_tokens`, `input_tokens`, `[^/]+:(countTokens|computeTokens)`,
+		`tokenize`, `detokenize`, `apply-template`, `completions/render`,
 		// Storing files and conversations. Their tokens are reported by the calls that use them.
-		`files(:register)?`, `uploads(/upload_[\w-]+/(parts|complete))?`, `vector_stores(/vs_[\w-]+(/file_batches|/search|/files/[\w-]+)?)?`,
-		`conversations/conv_[\w-]+/items`, `assistants(/asst_[\w-]+)?`, `threads(/thread_[\w-]+(/messages(/msg_[\w-]+)?)?)?`,
+		`files(:register)?`, `uploads(/upload_[\w-]+/(parts|complete))?`,
+		`vector_stores(/vs_[\w-]+(/file_batches|/search|/files/[\w-]+)?)?`,
+		`conversations/conv_[\w-]+/items`, `assistants(/asst_[\w-]+)?`,
+		`threads(/thread_[\w-]+(/messages(/msg_[\w-]+)?)?)?`,
 		`containers`, `skills(/skill_[\w-]+(/versions)?)?`, `fileSearchStores`,
 		`moderations`,
 		// Managing vLLM, llama.cpp and Ollama.
-		`ping`, `(un)?load_lora_adapter`, `lora-adapters`, `props`, `slots/\d+`, `models/(un)?load`, `api/(show|pull|push|create|copy|blobs/[^/]+)`,
+		`ping`, `(un)?load_lora_adapter`, `lora-adapters`, `props`, `slots/\d+`, `models/(un)?load`,
+		`api/(show|pull|push|create|copy|blobs/[^/]+)`,
 	))
-	updatePath       = regexp.MustCompile(pathEnding(`cancel`, `[^/]+:cancel`, `chat/completions/chatcmpl-[\w-]+`, `runs/run_[\w-]+`))
+	updatePath = regexp.MustCompile(pathEnding(
+		`cancel`, `[^/]+:cancel`, `chat/completions/chatcmpl-[\w-]+`, `runs/run_[\w-]+`,
+	))
 	conversationPath = regexp.MustCompile(pathEnding(`conversations(/conv_[\w-]+)?`))
 
 	// modelInPath finds the model of Gemini, the deployment of Azure, or the model of Bedrock.

@@ -131,7 +131,8 @@ func (r *report) set(k key, count int64, in object) {
 		count = min(r.counts[k]+count, MaxCount)
 	}
 	r.counts[k] = count
-	isPart := k == cachedPart || k == writtenPart // is no usage by itself, and may be the only count that has a known name
+	// A part is no usage by itself, and may be the only count that has a known name.
+	isPart := k == cachedPart || k == writtenPart
 	if in != earlyUsageObject && !isPart && k != countedInput {
 		r.reported = r.events
 	}

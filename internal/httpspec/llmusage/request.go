@@ -275,7 +275,8 @@ func (r *Request) setValue(end int64) {
 	case "n", "best_of", "n_cmpl":
 		r.raise(&r.choices)
 	case "stream":
-		r.isStream = !slices.Contains([]string{"false", "null", "0"}, r.text()) // some servers also stream for 1 or "yes"
+		// Some servers also stream for 1 or "yes".
+		r.isStream = !slices.Contains([]string{"false", "null", "0"}, r.text())
 	case "stream_options":
 		r.resetOptions(Edit{Start: r.tokenStart, End: end, Text: "{" + includeUsage + "}"})
 	}

@@ -104,7 +104,8 @@ func encode(p *Part) []byte {
 		b = protowire.AppendString(protowire.AppendTag(b, fieldAddress, protowire.BytesType), a.String())
 	}
 	if p.Lifetime > 0 {
-		b = protowire.AppendVarint(protowire.AppendTag(b, fieldLifetime, protowire.VarintType), uint64(p.Lifetime.Milliseconds()))
+		b = protowire.AppendTag(b, fieldLifetime, protowire.VarintType)
+		b = protowire.AppendVarint(b, uint64(p.Lifetime.Milliseconds()))
 		b = protowire.AppendString(protowire.AppendTag(b, fieldKeeper, protowire.BytesType), p.Keeper)
 	}
 	if p.OnlyFor != "" {

@@ -60,7 +60,10 @@ func isUnsafe(r rune) bool {
 		return r < ' '
 	}
 	return r != emojiStyle && !unicode.Is(unicode.Prepended_Concatenation_Mark, r) && // these are visible
-		unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector)
+		unicode.In(
+			r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Other_Default_Ignorable_Code_Point,
+			unicode.Variation_Selector,
+		)
 }
 
 // Pictured replaces each unsafe character by one visible character, so that columns do not

@@ -54,7 +54,8 @@ func Decode(data []byte) ([]byte, error) {
 		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 	}
 	data = bytes.TrimSuffix(bytes.TrimPrefix(data, []byte(byteOrderMark)), []byte{endOfFile})
-	if joined := []byte("\n" + byteOrderMark); bytes.Contains(data, joined) { // joined files may have a byte order mark at the start of any line
+	// Joined files may have a byte order mark at the start of any line.
+	if joined := []byte("\n" + byteOrderMark); bytes.Contains(data, joined) {
 		data = bytes.ReplaceAll(data, joined, []byte("\n"))
 	}
 	if i := bytes.IndexByte(data, 0); i >= 0 {

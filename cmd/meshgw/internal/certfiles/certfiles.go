@@ -77,7 +77,8 @@ func (f *Found) addDirectory(root string) error {
 	})
 	err := errors.Join(errs...)
 	if err == nil && len(f.Certificates)+len(f.Staging) == before {
-		return fmt.Errorf("%s has no certificates: expected NAME.crt with NAME.key, or fullchain.pem with privkey.pem", root)
+		return fmt.Errorf("%s has no certificates: expected NAME.crt with NAME.key, or fullchain.pem with privkey.pem",
+			root)
 	}
 	return err
 }

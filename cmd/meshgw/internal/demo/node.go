@@ -59,7 +59,8 @@ func (n *node) start(p program, seed string) error {
 		"--data-dir", n.path(""), "--ready-file", n.path(".ready"),
 		"--routes", filepath.Join(n.dir, routesName), "--keyring", filepath.Join(n.dir, keyringName),
 		"--http", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--bind", "127.0.0.1:0", "--rpc", "127.0.0.1:0",
-		"--mesh", "127.0.0.1:0", "--mesh-ca", filepath.Join(n.dir, caName), "--mesh-cert", n.path(".pem"), "--mesh-key", n.path("-key.pem"),
+		"--mesh", "127.0.0.1:0", "--mesh-ca", filepath.Join(n.dir, caName),
+		"--mesh-cert", n.path(".pem"), "--mesh-key", n.path("-key.pem"),
 		"--trusted-proxies", "127.0.0.1/32", "--log-format", "json", "--log-level", "warn", "--access-log", "off",
 	}
 	if seed != "" {
@@ -74,7 +75,8 @@ func (n *node) start(p program, seed string) error {
 	}
 	defer log.Close() //nolint:errcheck // the process has its own descriptor
 	process := p.command(args...)
-	process.Env = append(process.Env, "MESHGW_RPC_AUTH="+rand.Text()) // nobody uses RPC here, and the doctor would note that it is open
+	// The demo does not use RPC, but the doctor would note that it is open.
+	process.Env = append(process.Env, "MESHGW_RPC_AUTH="+rand.Text())
 	process.Stderr = log
 	if err := process.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", n.name, err)

@@ -92,7 +92,8 @@ func (d *demo) goOn(ctx context.Context) {
 		ends = fmt.Sprintf("for %d s", int(left.Seconds()))
 	}
 	first := d.mesh.nodes[0]
-	d.screen.printf("The mesh runs on %s. Try it:\n  curl -i http://%s/\n  %s\n\n", ends, first.target.listen.HTTP, d.command("status --watch", first))
+	d.screen.printf("The mesh runs on %s. Try it:\n  curl -i http://%s/\n  %s\n\n",
+		ends, first.target.listen.HTTP, d.command("status --watch", first))
 }
 
 func (d *demo) play(ctx context.Context, s scene, t *tally) error {
@@ -205,8 +206,9 @@ func (d *demo) tenantFloods() scene {
 	flood := &tally{}
 	var stop func()
 	var began time.Time
+	const format = "A tenant floods: %s tries to send %d requests/s, and may send %d."
 	return scene{
-		happens: fmt.Sprintf("A tenant floods: %s tries to send %d requests/s, and may send %d.", floodTenant, floodRate, floodLimit),
+		happens: fmt.Sprintf(format, floodTenant, floodRate, floodLimit),
 		fault:   "tenant flood",
 		command: d.command("limits show tenant="+floodTenant, d.mesh.nodes[0]),
 		takes:   watching + lingers + time.Second,
@@ -288,6 +290,7 @@ func (d *demo) waitReturn(ctx context.Context, n *node) {
 			return
 		}
 		left := max(time.Second, returnTakes-time.Since(begins))
-		d.screen.show("  %s serves %.0f %% of its requests again, all of them in about %.0f s", n.region, 100*share, left.Seconds())
+		d.screen.show("  %s serves %.0f %% of its requests again, all of them in about %.0f s",
+			n.region, 100*share, left.Seconds())
 	}
 }

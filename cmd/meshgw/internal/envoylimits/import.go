@@ -121,7 +121,8 @@ func (c *converter) addDomain(d *document) {
 		var replaces []string
 		for _, name := range l.Descriptor.Replaces {
 			if c.named[name] == nil {
-				c.note("limit/"+l.Name, "replaces is left out for %q, because no limit of the domain has that name", name)
+				c.note("limit/"+l.Name, "replaces is left out for %q, because no limit of the domain has that name",
+					name)
 			}
 			replaces = append(replaces, c.named[name]...)
 		}
@@ -205,7 +206,8 @@ func (c *converter) setRate(l *routetable.Limit, source *rateLimit) {
 	perSecond := float64(n) / unit.Seconds()
 	if perSecond > fastRefill {
 		interval := max(unit/time.Duration(n), time.Microsecond).Round(time.Microsecond)
-		c.note(object, "refills by one token every %v, while envoyproxy/ratelimit resets its counter each %s", interval, source.unit)
+		c.note(object, "refills by one token every %v, while envoyproxy/ratelimit resets its counter each %s",
+			interval, source.unit)
 	}
 	if perSecond > quota.MaxCallRate {
 		c.note(object, "several nodes count approximately while a node gets more than %v calls a second for one counter", quota.MaxCallRate)
@@ -222,7 +224,8 @@ func (c *converter) setShared(l *routetable.Limit, path []*descriptor) {
 	}
 	for _, d := range path {
 		if !d.shareThreshold && slices.Contains(*shared, d.entry()) {
-			c.note("limit/"+l.Name, "share_threshold applies to each entry %q, although only one of them has it", d.entry())
+			c.note("limit/"+l.Name, "share_threshold applies to each entry %q, although only one of them has it",
+				d.entry())
 		}
 	}
 }

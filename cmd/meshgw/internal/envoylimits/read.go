@@ -153,7 +153,8 @@ func (r *reader) fields(n *yaml.Node, what, keys string, ignored *[]string) fiel
 				found[key] = value
 			}
 		case slices.Contains(anywhere, key):
-			*ignored = append(*ignored, fmt.Sprintf("%s is ignored, as envoyproxy/ratelimit ignores it in %s", key, what))
+			note := fmt.Sprintf("%s is ignored, as envoyproxy/ratelimit ignores it in %s", key, what)
+			*ignored = append(*ignored, note)
 		default:
 			r.errorf(keyNode(n, key), "unknown key %s%s", key, textfile.DidYouMean(key, setOf(known)))
 		}

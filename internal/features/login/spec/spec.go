@@ -182,7 +182,10 @@ func (l *Login) Validate(report check.Reporter) {
 			report(field, "expected one scope, such as email, got %q", scope)
 		}
 	}
-	own := []string{"client_id", "code_challenge", "code_challenge_method", "nonce", "redirect_uri", "response_mode", "response_type", "scope", "state"}
+	own := []string{
+		"client_id", "code_challenge", "code_challenge_method", "nonce", "redirect_uri", "response_mode",
+		"response_type", "scope", "state",
+	}
 	for _, name := range sortedKeys(report, "parameters", l.Parameters) {
 		if slices.Contains(own, name) {
 			report("parameters."+name, "cannot be changed: the gateway decides this parameter itself")
@@ -320,7 +323,10 @@ func sortedKeys[V any](report check.Reporter, field string, m map[string]V) []st
 }
 
 func isReservedHeader(lower string) bool {
-	reserved := []string{"connection", "content-length", "cookie", "host", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade"}
+	reserved := []string{
+		"connection", "content-length", "cookie", "host", "keep-alive", "proxy-connection", "te", "trailer",
+		"transfer-encoding", "upgrade",
+	}
 	return slices.Contains(reserved, lower) || strings.HasPrefix(lower, "x-meshgw-")
 }
 
@@ -336,5 +342,7 @@ func isURL(text string) bool {
 func isClaimName(name string) bool { return isText(name) && !strings.ContainsAny(name, ` "{}\`) }
 
 func isText(text string) bool {
-	return text != "" && len(text) <= maxText && !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' })
+	return text != "" && len(text) <= maxText && !strings.ContainsFunc(text, func(r rune) bool {
+		return r < ' ' || r > '~'
+	})
 }
