@@ -58,9 +58,23 @@ func (r Survey) certificates() api.Check {
 		return what, renewCommand(cert.Use)
 	})
 	revocations := r.unfinishedRevocations()
-	c.Findings = slices.Concat(c.Findings, revocations, r.failedRenewals(), r.unusableSecrets(), r.unissued(), r.onDemandFindings(), r.unverified(), r.differingCerts())
+	c.Findings = slices.Concat(
+		c.Findings,
+		revocations,
+		r.failedRenewals(),
+		r.unusableSecrets(),
+		r.unissued(),
+		r.onDemandFindings(),
+		r.unverified(),
+		r.differingCerts(),
+	)
 	if len(revocations) == 0 { // otherwise the revocation explains the differences, and ends them
-		c.Findings = slices.Concat(c.Findings, r.differingCAs(), r.differingKeys(), r.unfinishedRotation(r.failedMembers(r.strays())))
+		c.Findings = slices.Concat(
+			c.Findings,
+			r.differingCAs(),
+			r.differingKeys(),
+			r.unfinishedRotation(r.failedMembers(r.strays())),
+		)
 	}
 	c.Findings = slices.Concat(c.Findings, r.overusedKeys(), r.reloadErrors())
 	c.Notes = slices.Concat(r.openRPCNotes(), r.onDemandNotes(), r.unreachableCANotes())
@@ -91,7 +105,12 @@ func certificateName(use string) string {
 	if name, ok := strings.CutPrefix(use, ForUpstream); ok {
 		return "the client certificate of upstream " + name
 	}
-	known := map[string]string{"mesh": "the mesh certificate", "mesh_ca": "the CA of the mesh", "https": "the HTTPS certificate", ByACME: "the ACME certificate"}
+	known := map[string]string{
+		"mesh":    "the mesh certificate",
+		"mesh_ca": "the CA of the mesh",
+		"https":   "the HTTPS certificate",
+		ByACME:    "the ACME certificate",
+	}
 	return cmp.Or(known[use], "the certificate of "+use)
 }
 
@@ -252,11 +271,13 @@ func (r Survey) openRPCNotes() []api.Finding {
 	if len(open) == 0 {
 		return nil
 	}
-	return []api.Finding{{
-		What:  "Serf RPC has no auth key: every local user can read and change the gossip keys; to prevent this, set --rpc-auth",
-		Nodes: open,
-		Next:  helpAgent,
-	}}
+	return []api.Finding{
+		{
+			What:  "Serf RPC has no auth key: every local user can read and change the gossip keys; to prevent this, set --rpc-auth",
+			Nodes: open,
+			Next:  helpAgent,
+		},
+	}
 }
 
 // overusedKeys returns a finding for each primary key that has encrypted too many packets.

@@ -118,7 +118,8 @@ func onNode(node, command string) string { return command + " # on " + node }
 // request ids.
 func shellQuote(text string) string {
 	plain := func(r rune) bool {
-		return (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || strings.ContainsRune("-_.:/@%+,=", r)
+		return (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') ||
+			strings.ContainsRune("-_.:/@%+,=", r)
 	}
 	if text != "" && strings.TrimFunc(text, plain) == "" && !strings.HasPrefix(text, "-") {
 		return text

@@ -110,12 +110,18 @@ func (r Survey) missingNameServers(zones []string) (all []api.Finding) {
 		var what string
 		switch {
 		case len(servers) == 0:
-			what = fmt.Sprintf("the DNS zone %s has no live name server, so clients cannot resolve it: run at least two nodes with --dns", zone)
+			what = fmt.Sprintf(
+				"the DNS zone %s has no live name server, so clients cannot resolve it: run at least two nodes with --dns",
+				zone,
+			)
 		case len(servers) == 1:
 			what = fmt.Sprintf("the DNS zone %s has only one live name server, %s: run at least two nodes with --dns",
 				zone, servers[0])
 		case len(listed) == 0:
-			what = fmt.Sprintf("the DNS zone %s lists only one name server, so resolvers may not find the others: add them to --dns-name-servers", zone)
+			what = fmt.Sprintf(
+				"the DNS zone %s lists only one name server, so resolvers may not find the others: add them to --dns-name-servers",
+				zone,
+			)
 		default:
 			continue
 		}
@@ -136,8 +142,12 @@ func (r Survey) shortDrains() []api.Finding {
 	if ttl == 0 || len(nodes) == 0 {
 		return nil
 	}
-	what := fmt.Sprintf("--drain is too short on %s: resolvers cache DNS answers for %v, so clients would still arrive after a node has stopped; set --drain to at least %v",
-		joinSome(nodes), ttl, ttl+drainMargin)
+	what := fmt.Sprintf(
+		"--drain is too short on %s: resolvers cache DNS answers for %v, so clients would still arrive after a node has stopped; set --drain to at least %v",
+		joinSome(nodes),
+		ttl,
+		ttl+drainMargin,
+	)
 	return []api.Finding{{What: what, Nodes: nodes, Next: helpAgent}}
 }
 
@@ -156,8 +166,12 @@ func (r Survey) closedAddresses() (all []api.Finding) {
 			if public.Is4() {
 				family = "IPv4"
 			}
-			what := fmt.Sprintf("%s publishes the %s address %s, but no listener is open on it: listen on all addresses, as with --http :80, or remove it from --public-addresses",
-				a.Node, family, public)
+			what := fmt.Sprintf(
+				"%s publishes the %s address %s, but no listener is open on it: listen on all addresses, as with --http :80, or remove it from --public-addresses",
+				a.Node,
+				family,
+				public,
+			)
 			all = append(all, api.Finding{What: what, Nodes: []string{a.Node}, Next: onNode(a.Node, showListeners)})
 		}
 	}

@@ -53,7 +53,13 @@ func (r Survey) load() api.Check {
 			}
 		}
 	}
-	c.Findings = slices.Concat(r.sheddingNodes(), r.unsavedRoutes(), r.frozenDisks(), r.incompleteStarts(), r.closedUDPPorts())
+	c.Findings = slices.Concat(
+		r.sheddingNodes(),
+		r.unsavedRoutes(),
+		r.frozenDisks(),
+		r.incompleteStarts(),
+		r.closedUDPPorts(),
+	)
 	c.Notes = r.smallUDPBuffers()
 	for _, of := range full.keys {
 		nodes := full.nodes[of]
@@ -114,7 +120,11 @@ func describeUse(u Use) string {
 	case Heap:
 		return fmt.Sprintf("%s of the Go memory limit of %s is in use", percent, mebibytes(u.Limit))
 	case MemoryBudget:
-		return fmt.Sprintf("%s of the memory budget of %s is in use; from 50 %% responses are not compressed, and from 65 %% requests are rejected by priority", percent, mebibytes(u.Limit))
+		return fmt.Sprintf(
+			"%s of the memory budget of %s is in use; from 50 %% responses are not compressed, and from 65 %% requests are rejected by priority",
+			percent,
+			mebibytes(u.Limit),
+		)
 	case Descriptors:
 		return fmt.Sprintf("%.0f of %.0f file descriptors are open", u.Used, u.Limit)
 	case Connections:
@@ -126,7 +136,10 @@ func describeUse(u Use) string {
 	case UpstreamBusy:
 		return fmt.Sprintf("all %.0f connections to %s are in use", u.Limit, u.Of)
 	case LimitUsers:
-		return fmt.Sprintf("hourly and daily rate limits have more than %.0f active keys: a restart resets the counts of the least used keys", u.Limit)
+		return fmt.Sprintf(
+			"hourly and daily rate limits have more than %.0f active keys: a restart resets the counts of the least used keys",
+			u.Limit,
+		)
 	case LimitTraffic:
 		return fmt.Sprintf("limits have recently used up their budget of %s/s for messages to other nodes: "+
 			"clients within their limits can wait or get 429; add nodes, or give routes fewer limits",

@@ -56,7 +56,16 @@ func (r Survey) members() api.Check {
 	if len(r.Answers) > 1 && len(links)+len(lost.keys)+len(strays.keys) == 0 {
 		c.Summary += ", all reach each other"
 	}
-	c.Findings = slices.Concat(c.Findings, links, r.clocks(), mismatches, r.forgottenDrains(), r.staleSettings(), r.unreachedSeeds(), r.dnsFindings())
+	c.Findings = slices.Concat(
+		c.Findings,
+		links,
+		r.clocks(),
+		mismatches,
+		r.forgottenDrains(),
+		r.staleSettings(),
+		r.unreachedSeeds(),
+		r.dnsFindings(),
+	)
 	c.Findings = append(c.Findings, r.outdatedInitialKeyrings()...)
 	builds := grouped(r, func(a NodeReport) []string { return []string{a.Build} })
 	if len(builds.keys) > 1 {
@@ -328,7 +337,13 @@ func strayFindings(strays groups[Stray]) (all []api.Finding) {
 			Next:  onNode(s.Name, showListeners),
 		}
 		if host == s.From { // the address is right, but something blocks the port
-			finding.What = fmt.Sprintf("%s reaches %s, but cannot be reached from there at %s: port %s is closed, for example by a firewall", s.Name, joinSome(by), s.Address, port)
+			finding.What = fmt.Sprintf(
+				"%s reaches %s, but cannot be reached from there at %s: port %s is closed, for example by a firewall",
+				s.Name,
+				joinSome(by),
+				s.Address,
+				port,
+			)
 			finding.Next = onNode(by[0], showRoute(host))
 		}
 		all = append(all, finding)
@@ -380,7 +395,11 @@ func (r Survey) links(lost groups[string], strays groups[Stray]) (all []api.Find
 			case back.silent && there.known && !there.silent:
 				what = oneWayText(m.Name, a.Node)
 			case back.known && !back.silent:
-				what = fmt.Sprintf("%s does not answer the probes of %s, though other packets arrive: packets are lost between them", m.Name, a.Node)
+				what = fmt.Sprintf(
+					"%s does not answer the probes of %s, though other packets arrive: packets are lost between them",
+					m.Name,
+					a.Node,
+				)
 			}
 			all = append(all, api.Finding{What: what, Nodes: pair[:], Next: onNode(a.Node, showRoute(m.Host))})
 		}

@@ -52,9 +52,16 @@ func (r Survey) onDemandFindings() []api.Finding {
 	case len(c.Faults()) > 0:
 		return all
 	case mostFail(c):
-		what = fmt.Sprintf("most names that tls_ask allows get no certificate (%s): check that the application refuses unknown names, and that the CA can reach the nodes%s", c.Text(), firstExample(c))
+		what = fmt.Sprintf(
+			"most names that tls_ask allows get no certificate (%s): check that the application refuses unknown names, and that the CA can reach the nodes%s",
+			c.Text(),
+			firstExample(c),
+		)
 	case c.Refused >= manyFailedNames && c.Refused > c.Valid:
-		what = fmt.Sprintf("tls_ask refuses to renew most certificates on demand (%s): check that the application allows your customers' names", c.Text())
+		what = fmt.Sprintf(
+			"tls_ask refuses to renew most certificates on demand (%s): check that the application allows your customers' names",
+			c.Text(),
+		)
 	default:
 		return all
 	}

@@ -34,7 +34,14 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 	}
 	harmful, intended := r.harmfulChanges(shares)
 	c.Notes = append(c.Notes, intended...)
-	c.Findings = slices.Concat(c.Findings, harmful, r.emptyRegions(), r.partialMaintenance(), r.tenantClashes(), r.featureProblems())
+	c.Findings = slices.Concat(
+		c.Findings,
+		harmful,
+		r.emptyRegions(),
+		r.partialMaintenance(),
+		r.tenantClashes(),
+		r.featureProblems(),
+	)
 	var pending groups[api.Pending]
 	var conflicts groups[int]
 	for _, a := range r.Answers {

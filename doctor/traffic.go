@@ -57,8 +57,13 @@ func moreRejections(routes []*routeShares) (all []api.Finding) {
 			continue
 		}
 		filter := api.RequestFilter{Route: route.Name, Status: "4xx", Since: listedFor}
-		what := fmt.Sprintf("route %s: %s of the %ss are rejected instead of the usual %s",
-			route.Name, percent(route.Minute.Share(trend.Rejected)), unit(route.TCP), percent(usual.Share(trend.Rejected)))
+		what := fmt.Sprintf(
+			"route %s: %s of the %ss are rejected instead of the usual %s",
+			route.Name,
+			percent(route.Minute.Share(trend.Rejected)),
+			unit(route.TCP),
+			percent(usual.Share(trend.Rejected)),
+		)
 		all = append(all,
 			api.Finding{
 				What:     what,

@@ -362,7 +362,10 @@ func (r Survey) unfinishedRotation(lost groups[string]) []api.Finding {
 	case len(holders) == 0, len(lost.keys) == 0 && !long:
 		return nil
 	case len(lost.keys) > 0:
-		what = fmt.Sprintf("the rotation of the gossip key waits for %s: old keys stay installed until it is back or removed", joinSome(lost.keys))
+		what = fmt.Sprintf(
+			"the rotation of the gossip key waits for %s: old keys stay installed until it is back or removed",
+			joinSome(lost.keys),
+		)
 	}
 	return []api.Finding{{What: what, Nodes: holders, Since: since, Next: rotateKeys}}
 }
@@ -406,8 +409,13 @@ func (r Survey) hangingEndpoints() []api.Finding {
 		}
 	}
 	return found.findings(func(key hung, _ []string) (what, next string) {
-		what = fmt.Sprintf("%s%s: %s accepts requests, but does not respond: %s disconnected after waiting much longer than usual",
-			key.upstream, inRegion(key.region), key.url, plural(clients[key], "client"))
+		what = fmt.Sprintf(
+			"%s%s: %s accepts requests, but does not respond: %s disconnected after waiting much longer than usual",
+			key.upstream,
+			inRegion(key.region),
+			key.url,
+			plural(clients[key], "client"),
+		)
 		if key.inUse {
 			what += "; it still gets requests, because no health check or timeout has taken it out of service"
 		}

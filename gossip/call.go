@@ -36,7 +36,12 @@ type calls struct {
 
 func newCalls(local *localNode, members *membership) *calls {
 	c := &calls{localNode: local, members: members, services: map[string]Service{}, onKeyError: func(string, error) {}}
-	c.server = stream.Server{Keys: local.keyring, TLSRequired: local.cfg.TLS.required(), Answer: c.answer, Rejected: c.rejected}
+	c.server = stream.Server{
+		Keys:        local.keyring,
+		TLSRequired: local.cfg.TLS.required(),
+		Answer:      c.answer,
+		Rejected:    c.rejected,
+	}
 	if local.cfg.TLS != nil {
 		c.server.TLS = local.cfg.TLS.Server
 	}

@@ -117,7 +117,11 @@ func (m *membership) reportChange(sm serf.Member, change Change) {
 	if member.Self || (change == Reaped && !m.confirmReap(member.Name)) {
 		return
 	}
-	m.log.Info().Str("member", member.Name).Str("member_region", member.Region).Str("address", member.Addr).Msg("member " + string(change))
+	m.log.Info().
+		Str("member", member.Name).
+		Str("member_region", member.Region).
+		Str("address", member.Addr).
+		Msg("member " + string(change))
 	if m.cfg.OnChange != nil {
 		m.cfg.OnChange(member, change)
 	}

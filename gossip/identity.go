@@ -20,14 +20,22 @@ func (n *localNode) identity() wire.Identity {
 // identify asks the process at addr for its identity. from is this node's address if it
 // searches for a missing member there, else "".
 func (j *joiner) identify(ctx context.Context, addr, from string) (wire.IdentityAnswer, error) {
-	answer, err := j.callIdentity(ctx, addr, wire.IdentityRequest{Identity: j.identity(), SearchesFrom: from, Advertised: j.Addr()})
+	answer, err := j.callIdentity(
+		ctx,
+		addr,
+		wire.IdentityRequest{Identity: j.identity(), SearchesFrom: from, Advertised: j.Addr()},
+	)
 	if err == nil && answer.RunID != j.runID {
 		j.address.recordReachability(answer)
 	}
 	return answer, err
 }
 
-func (j *joiner) callIdentity(ctx context.Context, addr string, request wire.IdentityRequest) (wire.IdentityAnswer, error) {
+func (j *joiner) callIdentity(
+	ctx context.Context,
+	addr string,
+	request wire.IdentityRequest,
+) (wire.IdentityAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, j.timing.handshakeTimeout)
 	defer cancel()
 	s, err := j.calls.dial(ctx, addr, "")

@@ -204,7 +204,11 @@ func (j *joiner) askNextPeer(ctx context.Context) (outdated string, err error) {
 // joinAddrs identifies the nodes at addrs and joins those that may be joined and whose name
 // is welcome. Serf's own Join holds a lock and dials one address after the other, so it
 // gets only addresses that answer.
-func (j *joiner) joinAddrs(ctx context.Context, addrs []string, welcome func(name string) bool) (missing bool, err error) {
+func (j *joiner) joinAddrs(
+	ctx context.Context,
+	addrs []string,
+	welcome func(name string) bool,
+) (missing bool, err error) {
 	rand.Shuffle(len(addrs), func(i, k int) { addrs[i], addrs[k] = addrs[k], addrs[i] })
 	var failed atomic.Bool
 	var group errgroup.Group
@@ -260,7 +264,11 @@ func (j *joiner) checkJoin(ctx context.Context, addr string, welcome func(name s
 	holder, err := j.identify(ctx, answer.AliveAt, "")
 	switch {
 	case err != nil || holder.Name != j.cfg.Name:
-		return false, fmt.Errorf("the mesh still lists %s at its old address %s; waiting until that address is marked as failed", j.cfg.Name, answer.AliveAt)
+		return false, fmt.Errorf(
+			"the mesh still lists %s at its old address %s; waiting until that address is marked as failed",
+			j.cfg.Name,
+			answer.AliveAt,
+		)
 	case holder.RunID == j.runID:
 		j.ownAddrs.Add(answer.AliveAt)
 		return true, nil
@@ -270,7 +278,12 @@ func (j *joiner) checkJoin(ctx context.Context, addr string, welcome func(name s
 
 func (j *joiner) nameInUse(holder wire.Identity, addr string) error {
 	if holder.ID == j.cfg.ID {
-		return fmt.Errorf("%w: %q already runs with this node's id at %s. If the data directory was copied, start the copy with another name (--node). If the original was set up with init or join, run 'meshgw join --force --node NAME TOKEN' on the copy instead", ErrNameInUse, j.cfg.Name, addr)
+		return fmt.Errorf(
+			"%w: %q already runs with this node's id at %s. If the data directory was copied, start the copy with another name (--node). If the original was set up with init or join, run 'meshgw join --force --node NAME TOKEN' on the copy instead",
+			ErrNameInUse,
+			j.cfg.Name,
+			addr,
+		)
 	}
 	return fmt.Errorf("%w: %q already runs at %s; choose another name with --node", ErrNameInUse, j.cfg.Name, addr)
 }

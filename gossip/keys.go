@@ -133,7 +133,12 @@ func (m *membership) queryKeys(key []byte, query keyQuery) (KeyResult, error) {
 		return KeyResult{}, fmt.Errorf("send the key query: %w", err)
 	}
 	// If some members failed, the result has the numbers and errors.
-	return KeyResult{Fingerprint: Fingerprint(key), Members: resp.NumNodes, Done: resp.NumResp - resp.NumErr, Failed: resp.Messages}, nil
+	return KeyResult{
+		Fingerprint: Fingerprint(key),
+		Members:     resp.NumNodes,
+		Done:        resp.NumResp - resp.NumErr,
+		Failed:      resp.Messages,
+	}, nil
 }
 
 // Fingerprint identifies a gossip key without revealing it.

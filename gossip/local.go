@@ -38,7 +38,14 @@ func newLocalNode(cfg Config, log zerolog.Logger) (*localNode, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &localNode{cfg: cfg, timing: timing, network: cfg.Network, log: log, runID: uuid.NewString(), startedAt: time.Now()}
+	n := &localNode{
+		cfg:       cfg,
+		timing:    timing,
+		network:   cfg.Network,
+		log:       log,
+		runID:     uuid.NewString(),
+		startedAt: time.Now(),
+	}
 	if n.network == nil {
 		n.network = Sockets{}
 	}

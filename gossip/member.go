@@ -168,7 +168,12 @@ type membership struct {
 }
 
 func newMembership(local *localNode) *membership {
-	m := &membership{localNode: local, events: make(chan serf.Event, 4096), changed: make(chan struct{}, 1), randomIndex: rand.IntN}
+	m := &membership{
+		localNode:   local,
+		events:      make(chan serf.Event, 4096),
+		changed:     make(chan struct{}, 1),
+		randomIndex: rand.IntN,
+	}
 	m.list.Store(&memberList{byName: map[string]Member{}})
 	m.knownPeers.load(local.cfg.Peers)
 	return m

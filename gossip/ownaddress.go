@@ -99,7 +99,11 @@ func (a *ownAddress) recordReachability(peer wire.IdentityAnswer) {
 	from = from.Unmap()
 	if a.hints.recordCheck(peer.Reached == wire.ReachedYes, from, time.Now()) {
 		a.warnings.limit(a.Addr(), "not reached", func() bool {
-			a.log.Warn().Str("peer", peer.Name).Str("address", a.Addr()).Stringer("calls_from", from).Msg("a peer cannot connect to this node's advertised address; set a reachable one with --advertise")
+			a.log.Warn().
+				Str("peer", peer.Name).
+				Str("address", a.Addr()).
+				Stringer("calls_from", from).
+				Msg("a peer cannot connect to this node's advertised address; set a reachable one with --advertise")
 			return true
 		})
 	}
@@ -159,7 +163,9 @@ func (a *ownAddress) advertised(bound net.Addr) (string, error) {
 			return "", err
 		}
 		if found.IsLoopback() {
-			a.log.Warn().Stringer("address", found).Msg("this machine has no address that other nodes could reach; waiting for one")
+			a.log.Warn().
+				Stringer("address", found).
+				Msg("this machine has no address that other nodes could reach; waiting for one")
 		}
 		return net.JoinHostPort(found.String(), port), nil
 	}
@@ -249,7 +255,10 @@ func (a *ownAddress) change(addr string) {
 	if s == nil {
 		return
 	}
-	a.log.Warn().Str("address", addr).Str("was", a.Addr()).Msg("this node's address has changed; leaving the mesh and joining it again with the new address")
+	a.log.Warn().
+		Str("address", addr).
+		Str("was", a.Addr()).
+		Msg("this node's address has changed; leaving the mesh and joining it again with the new address")
 	a.changing.Store(true)
 	if len(a.members.peers()) > 0 {
 		s.leave()

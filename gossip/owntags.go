@@ -42,6 +42,7 @@ func (m *membership) keepTags(ctx context.Context) {
 			m.log.Error().Err(err).Msg("could not restore the Serf tags role, region and pv, which meshgw needs")
 			continue
 		}
-		m.log.Warn().Msg("the Serf tags role, region and pv belong to meshgw and were restored; use other names for tags of your own")
+		m.log.Warn().
+			Msg("the Serf tags role, region and pv belong to meshgw and were restored; use other names for tags of your own")
 	}
 }

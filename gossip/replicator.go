@@ -32,7 +32,12 @@ type replicator struct {
 	rejectLogLimit tokenBucket
 }
 
-func newReplicator(local *localNode, members *membership, dial func(ctx context.Context, addr, name string) (*stream.Stream, error), states map[string]State) *replicator {
+func newReplicator(
+	local *localNode,
+	members *membership,
+	dial func(ctx context.Context, addr, name string) (*stream.Stream, error),
+	states map[string]State,
+) *replicator {
 	r := &replicator{
 		localNode:      local,
 		members:        members,
@@ -164,7 +169,10 @@ func (rep *replicator) merge(r *replica, data []byte) error {
 	}
 	rep.stats.reject(r.name, reasonOf(err))
 	if rep.rejectLogLimit.take(time.Now()) {
-		rep.log.Warn().Err(err).Str("state", r.name).Msg("rejected a gossip message; check that all nodes run compatible versions")
+		rep.log.Warn().
+			Err(err).
+			Str("state", r.name).
+			Msg("rejected a gossip message; check that all nodes run compatible versions")
 	}
 	part, ok := errors.AsType[interface {
 		error

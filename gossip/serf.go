@@ -85,7 +85,8 @@ func (m *Mesh) runSerf(ctx, inner context.Context) error {
 			if left {
 				return ErrLeft
 			}
-			m.log.Warn().Msg("Serf stopped, probably because another node has the same name; restarting it. Check --node on all nodes")
+			m.log.Warn().
+				Msg("Serf stopped, probably because another node has the same name; restarting it. Check --node on all nodes")
 			pause = time.Second
 		}
 		if socks, err = m.reopenSockets(ctx, pause); err != nil {
@@ -207,7 +208,11 @@ func (m *Mesh) startSerf(socks *serfSockets) (*serfInstance, error) {
 // installTransport gives memberlist a transport over socks. memberlist asks it for its address
 // once, after Serf has set its delegates and before any goroutine is started. At this
 // moment our delegates are wrapped around Serf's, because no lock is needed then.
-func (m *Mesh) installTransport(ours *delegate, conf *memberlist.Config, socks *serfSockets) (*transport.Transport, error) {
+func (m *Mesh) installTransport(
+	ours *delegate,
+	conf *memberlist.Config,
+	socks *serfSockets,
+) (*transport.Transport, error) {
 	host, portText, err := net.SplitHostPort(m.Addr())
 	if err != nil {
 		return nil, err

@@ -95,7 +95,11 @@ func (rep *replicator) syncLoop(ctx context.Context, r *replica) {
 			}
 			if err := rep.syncWith(ctx, r, msg.Sender); err != nil {
 				rep.stats.syncsFailed.Add(1)
-				rep.log.Debug().Err(err).Str("state", r.name).Str("peer", msg.Sender).Msg("could not synchronise with a peer")
+				rep.log.Debug().
+					Err(err).
+					Str("state", r.name).
+					Str("peer", msg.Sender).
+					Msg("could not synchronise with a peer")
 				continue
 			}
 			rep.stats.syncs.Add(1)

@@ -98,7 +98,12 @@ func logConfig(cfg config.Log, w io.Writer) logs.Config {
 	}
 	if cfg.Format == "console" || (cfg.Format == "" && terminal) {
 		open.Console = func(out io.Writer) io.Writer {
-			return zerolog.ConsoleWriter{Out: out, TimeFormat: time.TimeOnly + ".000", NoColor: !terminal, FormatPrepare: plainMessage}
+			return zerolog.ConsoleWriter{
+				Out:           out,
+				TimeFormat:    time.TimeOnly + ".000",
+				NoColor:       !terminal,
+				FormatPrepare: plainMessage,
+			}
 		}
 	}
 	return open

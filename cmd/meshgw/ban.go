@@ -44,7 +44,12 @@ permanently, use access.deny in the route file.`,
 }
 
 func banListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the bans with their remaining time and reason", Example: "  meshgw ban list\n  meshgw ban list -o json", Args: cli.NoArgs}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the bans with their remaining time and reason",
+		Example: "  meshgw ban list\n  meshgw ban list -o json",
+		Args:    cli.NoArgs,
+	}
 	return withResult(cmd, (*api.Client).Bans, printBans)
 }
 

@@ -66,8 +66,10 @@ and names the late nodes if that takes longer than --timeout. The purge stays in
 			return nil
 		})
 		if err == nil && len(result.Unconfirmed) > 0 {
-			return fmt.Errorf("the purge is saved, but not confirmed by %s. An unreachable node applies it when it reconnects, and a node before version 0.4.0 has no cache",
-				strings.Join(result.Unconfirmed, ", "))
+			return fmt.Errorf(
+				"the purge is saved, but not confirmed by %s. An unreachable node applies it when it reconnects, and a node before version 0.4.0 has no cache",
+				strings.Join(result.Unconfirmed, ", "),
+			)
 		}
 		return err
 	})

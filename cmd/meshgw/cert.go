@@ -125,7 +125,12 @@ func makeNodeCertificate(name string, issuer *tls.Certificate, lifetime time.Dur
 
 // makeCertificate completes template with a new key, signs it and writes both files. If
 // issuer is nil, the certificate is self-signed.
-func makeCertificate(template *x509.Certificate, issuer *tls.Certificate, lifetime time.Duration, out, outKey string) error {
+func makeCertificate(
+	template *x509.Certificate,
+	issuer *tls.Certificate,
+	lifetime time.Duration,
+	out, outKey string,
+) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return fmt.Errorf("make key: %w", err)

@@ -50,7 +50,11 @@ if it had to leave out a valid certificate because nothing uses its name.`,
 			printf(cmd.ErrOrStderr(), "skipped %s: it is from a staging CA\n", path)
 		}
 		for _, path := range found.Unchained {
-			printf(cmd.ErrOrStderr(), "warning: %s has no intermediate certificate, so clients may reject it: import the full chain\n", path)
+			printf(
+				cmd.ErrOrStderr(),
+				"warning: %s has no intermediate certificate, so clients may reject it: import the full chain\n",
+				path,
+			)
 		}
 		results, err := importCertificates(cmd.Context(), client, found.Certificates)
 		if err != nil {
@@ -62,14 +66,21 @@ if it had to leave out a valid certificate because nothing uses its name.`,
 			printImport(cmd.OutOrStdout(), results)
 		}
 		if unused := countResults(results, api.ImportUnused); unused > 0 {
-			return fmt.Errorf("%s not imported: add the names to a route or give a route tls_ask, and run the command again", count(unused, "name"))
+			return fmt.Errorf(
+				"%s not imported: add the names to a route or give a route tls_ask, and run the command again",
+				count(unused, "name"),
+			)
 		}
 		return err
 	})
 }
 
 // importCertificates returns the best result for each name, ordered by name.
-func importCertificates(ctx context.Context, client *api.Client, all []api.CertificateWithKey) ([]api.ImportedCertificate, error) {
+func importCertificates(
+	ctx context.Context,
+	client *api.Client,
+	all []api.CertificateWithKey,
+) ([]api.ImportedCertificate, error) {
 	ranks := []string{api.ImportInvalid, api.ImportUnused, api.ImportKept, api.ImportDone}
 	byName := map[string]api.ImportedCertificate{}
 	sent := 0

@@ -55,7 +55,12 @@ progress.`,
 }
 
 // followReplacement prints each name when it is done, until all are or ctx ends.
-func followReplacement(ctx context.Context, w io.Writer, client *api.Client, now api.Replacement) (api.Replacement, error) {
+func followReplacement(
+	ctx context.Context,
+	w io.Writer,
+	client *api.Client,
+	now api.Replacement,
+) (api.Replacement, error) {
 	printf(w, "%s to replace\n", count(len(now.Certificates), "certificate"))
 	printed := map[string]bool{}
 	for {
@@ -78,7 +83,11 @@ func followReplacement(ctx context.Context, w io.Writer, client *api.Client, now
 					printf(w, "%s\n", c.Text())
 				}
 			}
-			return now, fmt.Errorf("%s of %d not replaced and revoked yet; the mesh continues in the background; run this command again to see the progress", count(left, "certificate"), len(now.Certificates))
+			return now, fmt.Errorf(
+				"%s of %d not replaced and revoked yet; the mesh continues in the background; run this command again to see the progress",
+				count(left, "certificate"),
+				len(now.Certificates),
+			)
 		}
 		if next, err := client.Replacement(ctx); err == nil { // else the node is asked again
 			now = next

@@ -46,7 +46,10 @@ retry does not wait for the CA. Use 'meshgw cert status' to see the result.`,
 }
 
 // withCertificateStatus makes cmd print what call returns for the name in its argument.
-func withCertificateStatus(cmd *cobra.Command, call func(client *api.Client, name string) (api.CertificateStatus, error)) *cobra.Command {
+func withCertificateStatus(
+	cmd *cobra.Command,
+	call func(client *api.Client, name string) (api.CertificateStatus, error),
+) *cobra.Command {
 	output := addOutputFlag(cmd, "text", "json")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		if strings.Trim(args[0], ".") == "" {

@@ -126,7 +126,11 @@ func show[T any](w io.Writer, format string, v T, text func(io.Writer, T) error)
 }
 
 // withResult makes cmd call get and print the result.
-func withResult[T any](cmd *cobra.Command, get func(*api.Client, context.Context) (T, error), text func(io.Writer, T) error) *cobra.Command {
+func withResult[T any](
+	cmd *cobra.Command,
+	get func(*api.Client, context.Context) (T, error),
+	text func(io.Writer, T) error,
+) *cobra.Command {
 	output := addOutputFlag(cmd, "text", "json")
 	return withClient(cmd, func(client *api.Client, _ []string) error {
 		v, err := get(client, cmd.Context())

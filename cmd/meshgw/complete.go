@@ -50,7 +50,11 @@ func addNameCompletion(root *cobra.Command) {
 	}
 }
 
-func (source nameSource) completeFirstArgument(cmd *cobra.Command, args []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
+func (source nameSource) completeFirstArgument(
+	cmd *cobra.Command,
+	args []string,
+	prefix string,
+) ([]cobra.Completion, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -59,7 +63,11 @@ func (source nameSource) completeFirstArgument(cmd *cobra.Command, args []string
 
 // complete asks the node that the command's flags name. It offers nothing if that fails, because an error message
 // would garble the command line.
-func (source nameSource) complete(cmd *cobra.Command, _ []string, prefix string) ([]cobra.Completion, cobra.ShellCompDirective) {
+func (source nameSource) complete(
+	cmd *cobra.Command,
+	_ []string,
+	prefix string,
+) ([]cobra.Completion, cobra.ShellCompDirective) {
 	flag := func(name string) string { return cmd.Flag(name).Value.String() }
 	flags := &clientFlags{
 		admin: flag("admin"),

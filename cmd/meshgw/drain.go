@@ -10,8 +10,11 @@ import (
 )
 
 func drainCommand() *cobra.Command {
-	cmd := rotationCommand("drain", "Drain a node: take it out of rotation",
-		"The node reports to the mesh and to /readyz that it is draining. It still serves\nrequests that arrive. A restart of the node ends the drain, unless you add --keep.")
+	cmd := rotationCommand(
+		"drain",
+		"Drain a node: take it out of rotation",
+		"The node reports to the mesh and to /readyz that it is draining. It still serves\nrequests that arrive. A restart of the node ends the drain, unless you add --keep.",
+	)
 	cmd.Example += "\n  meshgw drain eu-2 --keep"
 	keep := cmd.Flags().Bool("keep", false, "keep the node drained after a restart, until meshgw undrain")
 	return withClient(cmd, func(client *api.Client, args []string) (err error) {
@@ -28,14 +31,22 @@ func drainCommand() *cobra.Command {
 		if node.DrainKept {
 			printf(cmd.ErrOrStderr(), "The drain lasts until you run 'meshgw undrain %s'.\n", node.Name)
 		} else {
-			printf(cmd.ErrOrStderr(), "A restart of %s ends the drain. To keep the node drained after a restart, add --keep.\n", node.Name)
+			printf(
+				cmd.ErrOrStderr(),
+				"A restart of %s ends the drain. To keep the node drained after a restart, add --keep.\n",
+				node.Name,
+			)
 		}
 		return nil
 	})
 }
 
 func undrainCommand() *cobra.Command {
-	cmd := rotationCommand("undrain", "Put a drained node back into rotation", "The node reports to the mesh and to /readyz that it is ready.")
+	cmd := rotationCommand(
+		"undrain",
+		"Put a drained node back into rotation",
+		"The node reports to the mesh and to /readyz that it is ready.",
+	)
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		node, err := rotate(cmd.Context(), client, args, client.Undrain, client.UndrainNode)
 		if err != nil {
@@ -43,7 +54,10 @@ func undrainCommand() *cobra.Command {
 		}
 		printf(cmd.OutOrStdout(), "%s is %s\n", node.Name, stateText(node.State))
 		if node.DrainKept {
-			return fmt.Errorf("a restart would drain %s again, because it cannot remove drain.json from its data directory", node.Name)
+			return fmt.Errorf(
+				"a restart would drain %s again, because it cannot remove drain.json from its data directory",
+				node.Name,
+			)
 		}
 		return nil
 	})
@@ -62,7 +76,13 @@ NODE is the name of any node of the mesh; the default is the node at --admin.`,
 }
 
 // rotate calls named for the node in args, or itself if there is none. It returns the node's new state.
-func rotate(ctx context.Context, client *api.Client, args []string, itself func(context.Context) error, named func(context.Context, string) (api.Node, error)) (api.Node, error) {
+func rotate(
+	ctx context.Context,
+	client *api.Client,
+	args []string,
+	itself func(context.Context) error,
+	named func(context.Context, string) (api.Node, error),
+) (api.Node, error) {
 	if len(args) > 0 {
 		node, err := named(ctx, args[0])
 		// A node of 0.1.0 can't forward the request, but it can still drain itself.

@@ -57,8 +57,15 @@ The output then lists the nodes that still send requests or do not respond.`,
 					effect = "closes new connections"
 					unit = "connections"
 				}
-				printf(cmd.ErrOrStderr(), "WARNING: %s is the last healthy endpoint of upstream %s, which %s from now on.\nTo send %s to it again: meshgw endpoint undrain %s\n",
-					args[0], upstream, effect, unit, shellQuote(args[0]))
+				printf(
+					cmd.ErrOrStderr(),
+					"WARNING: %s is the last healthy endpoint of upstream %s, which %s from now on.\nTo send %s to it again: meshgw endpoint undrain %s\n",
+					args[0],
+					upstream,
+					effect,
+					unit,
+					shellQuote(args[0]),
+				)
 			}
 		}
 		version, err := setWeight(cmd.Context(), client, args[0], weightChange{
@@ -161,7 +168,11 @@ func weightsBeforeDrain(ctx context.Context, client *api.Client, endpoint string
 
 // upstreamsBefore returns the upstreams as they were before the first changeset of history. It prefers the changeset's
 // own copies, because the edits of a controller soon make the whole table of that time too old to be shown.
-func upstreamsBefore(ctx context.Context, client *api.Client, history []api.Changeset) (all []routetable.Upstream, err error) {
+func upstreamsBefore(
+	ctx context.Context,
+	client *api.Client,
+	history []api.Changeset,
+) (all []routetable.Upstream, err error) {
 	for _, c := range history[0].Changes {
 		if c.Kind != routetable.KindUpstream || c.Before == "" {
 			continue
@@ -208,7 +219,13 @@ type weightChange struct {
 
 // setWeight changes the weight of an endpoint in all upstreams, and returns the new
 // version of the route table. Warnings of the node are printed to warn.
-func setWeight(ctx context.Context, client *api.Client, endpoint string, change weightChange, warn io.Writer) (version uint64, err error) {
+func setWeight(
+	ctx context.Context,
+	client *api.Client,
+	endpoint string,
+	change weightChange,
+	warn io.Writer,
+) (version uint64, err error) {
 	doc, etag, err := client.Document(ctx, "", true)
 	if err != nil {
 		return 0, err
@@ -246,7 +263,10 @@ func setWeight(ctx context.Context, client *api.Client, endpoint string, change 
 			endpoint, cmp.Or(strings.Join(others, ", "), "none"))
 	}
 	if change.keepSessions && !anyKept {
-		return 0, fmt.Errorf("%s has no sessions to keep, because none of its upstreams has balance.sticky: drain it without --keep-sessions", endpoint)
+		return 0, fmt.Errorf(
+			"%s has no sessions to keep, because none of its upstreams has balance.sticky: drain it without --keep-sessions",
+			endpoint,
+		)
 	}
 	if doc, err = routefile.EncodeYAML(&changed); err != nil {
 		return 0, err
@@ -268,7 +288,15 @@ const (
 
 // waitDrained waits until no node uses the endpoint, and prints the nodes that still do. version
 // is the table that drains the endpoint. With keepSessions, the requests of sticky clients don't count.
-func waitDrained(ctx context.Context, w io.Writer, client *api.Client, endpoint string, version uint64, keepSessions bool, timeout time.Duration) error {
+func waitDrained(
+	ctx context.Context,
+	w io.Writer,
+	client *api.Client,
+	endpoint string,
+	version uint64,
+	keepSessions bool,
+	timeout time.Duration,
+) error {
 	printed := ""
 	deadline := time.Now().Add(timeout)
 	var idleSince time.Time
@@ -297,8 +325,13 @@ func waitDrained(ctx context.Context, w io.Writer, client *api.Client, endpoint 
 			printed = text
 			idleSince = time.Time{}
 		case keepSessions:
-			printf(w, "%s gets no new clients (%s checked). Its sticky sessions go on.\nBefore you stop it, run: meshgw endpoint drain %s\n",
-				endpoint, count(len(use.Nodes), "node"), shellQuote(endpoint))
+			printf(
+				w,
+				"%s gets no new clients (%s checked). Its sticky sessions go on.\nBefore you stop it, run: meshgw endpoint drain %s\n",
+				endpoint,
+				count(len(use.Nodes), "node"),
+				shellQuote(endpoint),
+			)
 			return nil
 		case idleSince.IsZero():
 			idleSince = now

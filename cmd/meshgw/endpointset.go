@@ -49,7 +49,12 @@ has no endpoints.`,
 }
 
 func endpointSetListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List all endpoint sets", Example: "  meshgw endpoint-set list\n  meshgw endpoint-set list -o json", Args: cli.NoArgs}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List all endpoint sets",
+		Example: "  meshgw endpoint-set list\n  meshgw endpoint-set list -o json",
+		Args:    cli.NoArgs,
+	}
 	return withResult(cmd, (*api.Client).EndpointSets, printEndpointSets)
 }
 
@@ -61,7 +66,14 @@ func printEndpointSets(w io.Writer, sets []api.EndpointSet) error {
 	t := newTable(w)
 	printf(t, "NAME\tREGION\tWRITTEN BY\tADDRESSES\n")
 	for _, s := range sets {
-		printf(t, "%s\t%s\t%s\t%s\n", s.Name, orDash(s.Region), orDash(s.Source), orDash(strings.Join(s.Addresses, " ")))
+		printf(
+			t,
+			"%s\t%s\t%s\t%s\n",
+			s.Name,
+			orDash(s.Region),
+			orDash(s.Source),
+			orDash(strings.Join(s.Addresses, " ")),
+		)
 	}
 	return t.Flush()
 }

@@ -111,7 +111,10 @@ func addSetupFlags(cmd *cobra.Command, more ...string) func() setup.Options {
 	flags := append(more,
 		"node", "region", "zone", "data-dir", "advertise", "bind", "profile", "http", "mesh", "admin", "rpc")
 	defaults := map[string]string{
-		"bind": ":7946", "data-dir": "/var/lib/meshgw with systemd, otherwise meshgw-data beside the settings file", "keyring": "a new key", "mesh": ":7443",
+		"bind":     ":7946",
+		"data-dir": "/var/lib/meshgw with systemd, otherwise meshgw-data beside the settings file",
+		"keyring":  "a new key",
+		"mesh":     ":7443",
 	}
 	if cmd.Name() == "join" {
 		defaults["region"] = "the region of the token, or of the inviting node"
@@ -186,7 +189,9 @@ machine joins. The mesh must have been set up with 'meshgw init'.`,
 		if *list {
 			open, err := client.Invitations(cmd.Context())
 			if p, _ := errors.AsType[*api.Problem](err); p.IsTooOld() {
-				return errors.New("--list needs meshgw 0.5.0 or later, but the node runs an older version: upgrade the node")
+				return errors.New(
+					"--list needs meshgw 0.5.0 or later, but the node runs an older version: upgrade the node",
+				)
 			}
 			if err != nil {
 				return err
@@ -265,8 +270,16 @@ func revokeNode(cmd *cobra.Command, client *api.Client, request api.RevokeReques
 		if len(r.LeftOut) > most {
 			names += fmt.Sprintf(" and %d more", len(r.LeftOut)-most)
 		}
-		printf(w, "These nodes have joined but are not members now. They miss the new keys, and can only come back with 'meshgw join --force': %s\n", names)
-		printf(w, "Each of them must stay off until it has joined again. Do not start it before, because it would still trust %s and take routes from it.\n", r.Node)
+		printf(
+			w,
+			"These nodes have joined but are not members now. They miss the new keys, and can only come back with 'meshgw join --force': %s\n",
+			names,
+		)
+		printf(
+			w,
+			"Each of them must stay off until it has joined again. Do not start it before, because it would still trust %s and take routes from it.\n",
+			r.Node,
+		)
 	}
 	printf(w, "%s could also read these secrets, which a revocation does not replace:\n", r.Node)
 	for _, secret := range r.Exposed {

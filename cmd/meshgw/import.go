@@ -55,7 +55,9 @@ with 503 until you add the rule.`,
 		}
 		if len(spec.Routes)+len(spec.Tenants) == 0 {
 			tellNotes(cmd, notes, output.value)
-			return errors.New("nothing was imported: the file has no HTTP route and no consumer with a key. If it belongs to other files, combine them with `deck file merge` and import the result")
+			return errors.New(
+				"nothing was imported: the file has no HTTP route and no consumer with a key. If it belongs to other files, combine them with `deck file merge` and import the result",
+			)
 		}
 		return printImported(cmd, spec, notes, output.value)
 	}

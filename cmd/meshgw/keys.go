@@ -38,7 +38,12 @@ change updates the keyring file of every node. 'serf keys' can change single key
 }
 
 func keysListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the keys, and how many nodes have them and encrypt with them", Example: "  meshgw keys list\n  meshgw keys list -o json", Args: cli.NoArgs}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the keys, and how many nodes have them and encrypt with them",
+		Example: "  meshgw keys list\n  meshgw keys list -o json",
+		Args:    cli.NoArgs,
+	}
 	return withResult(cmd, (*api.Client).GossipKeys, printKeys)
 }
 
@@ -55,7 +60,11 @@ func printKeys(w io.Writer, keys api.GossipKeys) error {
 	return t.Flush()
 }
 
-func keyChangeCommand(use, short string, args cobra.PositionalArgs, change func(*api.Client, context.Context, string) (api.KeyChange, error)) *cobra.Command {
+func keyChangeCommand(
+	use, short string,
+	args cobra.PositionalArgs,
+	change func(*api.Client, context.Context, string) (api.KeyChange, error),
+) *cobra.Command {
 	example := strings.NewReplacer("[", "", "]", "", "FINGERPRINT", "5f0c1d2e3a4b5c6d").Replace(use)
 	cmd := &cobra.Command{Use: use, Short: short, Example: "  meshgw keys " + example, Args: args}
 	return withClient(cmd, func(client *api.Client, args []string) error {
@@ -140,7 +149,12 @@ func (r *keyRotation) run(ctx context.Context) error {
 
 // until repeats a change until all nodes have made it. holders selects the nodes that
 // have, from the data about the key.
-func (r *keyRotation) until(ctx context.Context, what, key string, again func(context.Context, string) (api.KeyChange, error), holders func(api.GossipKey) []string) error {
+func (r *keyRotation) until(
+	ctx context.Context,
+	what, key string,
+	again func(context.Context, string) (api.KeyChange, error),
+	holders func(api.GossipKey) []string,
+) error {
 	return r.retry(ctx, func() (string, error) {
 		keys, err := r.client.GossipKeys(ctx)
 		if err != nil {

@@ -16,7 +16,11 @@ import (
 )
 
 func limitsCommand() *cobra.Command {
-	return cli.Group(&cobra.Command{Use: "limits", Short: "Show or reset the usage of limits", Example: "  meshgw limits show"}, limitsShowCommand(), limitsResetCommand())
+	return cli.Group(
+		&cobra.Command{Use: "limits", Short: "Show or reset the usage of limits", Example: "  meshgw limits show"},
+		limitsShowCommand(),
+		limitsResetCommand(),
+	)
 }
 
 func limitsResetCommand() *cobra.Command {

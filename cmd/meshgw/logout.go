@@ -53,8 +53,10 @@ confirmed the logout within a few seconds. The logout stays in effect on the oth
 			return nil
 		})
 		if err == nil && len(result.Unconfirmed) > 0 {
-			return fmt.Errorf("the logout is saved, but not confirmed by %s. An unreachable node applies it when it reconnects, and a node before version 0.4.0 accepts no logins",
-				strings.Join(result.Unconfirmed, ", "))
+			return fmt.Errorf(
+				"the logout is saved, but not confirmed by %s. An unreachable node applies it when it reconnects, and a node before version 0.4.0 accepts no logins",
+				strings.Join(result.Unconfirmed, ", "),
+			)
 		}
 		return err
 	})

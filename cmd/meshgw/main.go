@@ -94,9 +94,15 @@ func printError(stderr io.Writer, err error) {
 	}
 	switch {
 	case errors.Is(err, api.ErrUnreachable) && errors.Is(err, syscall.ECONNREFUSED):
-		printf(stderr, "Is a node running there? Start one with 'meshgw agent', or give another address with --admin or MESHGW_ADMIN.\n")
+		printf(
+			stderr,
+			"Is a node running there? Start one with 'meshgw agent', or give another address with --admin or MESHGW_ADMIN.\n",
+		)
 	case errors.Is(err, syscall.EADDRINUSE):
-		printf(stderr, "Another process uses this port, maybe another node. Choose a different port with --http, --https, --mesh, --bind,\n--dns, --rpc or --admin; port 0 selects a free port.\n")
+		printf(
+			stderr,
+			"Another process uses this port, maybe another node. Choose a different port with --http, --https, --mesh, --bind,\n--dns, --rpc or --admin; port 0 selects a free port.\n",
+		)
 	}
 }
 

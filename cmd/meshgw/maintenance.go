@@ -108,8 +108,10 @@ func reportMaintenance(cmd *cobra.Command, format string, c api.MaintenanceChang
 		return nil
 	})
 	if err == nil && len(c.Unconfirmed) > 0 {
-		return fmt.Errorf("the change is saved, but not confirmed by %s. An unreachable node applies it when it reconnects, and a node before version 0.4.0 after its upgrade",
-			strings.Join(c.Unconfirmed, ", "))
+		return fmt.Errorf(
+			"the change is saved, but not confirmed by %s. An unreachable node applies it when it reconnects, and a node before version 0.4.0 after its upgrade",
+			strings.Join(c.Unconfirmed, ", "),
+		)
 	}
 	return err
 }

@@ -137,9 +137,14 @@ func printHorizons(w io.Writer, nodes []api.RequestHorizon) {
 	}
 	age := func(seconds float64) time.Duration { return time.Duration(seconds) * time.Second }
 	for _, n := range nodes[:min(len(nodes), most)] {
-		printf(w,
+		printf(
+			w,
 			"the records of %s go back %v for all requests, %v for rejected and slow requests, and %v for server errors\n",
-			n.Node, age(n.AllSeconds), age(n.RejectedSeconds), age(n.FailedSeconds))
+			n.Node,
+			age(n.AllSeconds),
+			age(n.RejectedSeconds),
+			age(n.FailedSeconds),
+		)
 	}
 	if more := len(nodes) - most; more > 0 {
 		printf(w, "-o json also has the records' age for %s\n", count(more, "more node"))

@@ -65,7 +65,10 @@ func showCommand() *cobra.Command {
 }
 
 // documentCommand completes a command that prints the route file which fetch returns.
-func documentCommand(cmd *cobra.Command, fetch func(client *api.Client, args []string, asJSON bool) ([]byte, error)) *cobra.Command {
+func documentCommand(
+	cmd *cobra.Command,
+	fetch func(client *api.Client, args []string, asJSON bool) ([]byte, error),
+) *cobra.Command {
 	output := addOutputFlag(cmd, "yaml", "json")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		doc, err := fetch(client, args, output.value == "json")
@@ -73,7 +76,10 @@ func documentCommand(cmd *cobra.Command, fetch func(client *api.Client, args []s
 			return err
 		}
 		if routetable.HasHidden(doc) {
-			printf(cmd.ErrOrStderr(), "warning: values that may be secret are hidden, because your token has the role read. Applying this file to the same mesh keeps the real values, but another mesh cannot restore them\n")
+			printf(
+				cmd.ErrOrStderr(),
+				"warning: values that may be secret are hidden, because your token has the role read. Applying this file to the same mesh keeps the real values, but another mesh cannot restore them\n",
+			)
 		}
 		_, err = printable.Writer{Out: cmd.OutOrStdout(), YAML: output.value != "json"}.Write(doc)
 		return err
@@ -151,7 +157,15 @@ func printHistoryDiffs(w io.Writer, all []api.Changeset) {
 }
 
 // waitForNodes prints each node that serves version, until enough do.
-func waitForNodes(ctx context.Context, w io.Writer, client *api.Client, what string, version uint64, began time.Time, timeout time.Duration) error {
+func waitForNodes(
+	ctx context.Context,
+	w io.Writer,
+	client *api.Client,
+	what string,
+	version uint64,
+	began time.Time,
+	timeout time.Duration,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	printed := map[string]bool{}

@@ -129,7 +129,10 @@ func rollbackCommand() *cobra.Command {
 }
 
 // takeBackCommand completes a command that calls do with a version.
-func takeBackCommand(cmd *cobra.Command, do func(client *api.Client, ctx context.Context, version string, o api.ApplyOptions) (api.Applied, error)) *cobra.Command {
+func takeBackCommand(
+	cmd *cobra.Command,
+	do func(client *api.Client, ctx context.Context, version string, o api.ApplyOptions) (api.Applied, error),
+) *cobra.Command {
 	cmd.Args = cobra.ExactArgs(1)
 	c := addApplyFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -137,13 +140,17 @@ func takeBackCommand(cmd *cobra.Command, do func(client *api.Client, ctx context
 		if err != nil {
 			return err
 		}
-		return c.run(cmd, client, func(ctx context.Context, client *api.Client, o api.ApplyOptions, warn io.Writer) (api.Applied, error) {
-			applied, err := do(client, ctx, args[0], o)
-			for _, w := range applied.Warnings {
-				printf(warn, "warning: %s\n", w.Detail)
-			}
-			return applied, err
-		})
+		return c.run(
+			cmd,
+			client,
+			func(ctx context.Context, client *api.Client, o api.ApplyOptions, warn io.Writer) (api.Applied, error) {
+				applied, err := do(client, ctx, args[0], o)
+				for _, w := range applied.Warnings {
+					printf(warn, "warning: %s\n", w.Detail)
+				}
+				return applied, err
+			},
+		)
 	}
 	return cmd
 }

@@ -45,7 +45,13 @@ does not respond.`,
 	})
 }
 
-func explainEverywhere(ctx context.Context, w io.Writer, client *api.Client, q api.ExplainRequest, format string) error {
+func explainEverywhere(
+	ctx context.Context,
+	w io.Writer,
+	client *api.Client,
+	q api.ExplainRequest,
+	format string,
+) error {
 	all, err := client.ExplainMesh(ctx, q)
 	if err != nil {
 		return err

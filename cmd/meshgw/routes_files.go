@@ -59,7 +59,12 @@ const notValid = "the route file is not valid"
 
 // apply sends the files to the node. It adds the place in the files to errors and
 // warnings, since the node does not know it.
-func (f *routeFiles) apply(ctx context.Context, client *api.Client, o api.ApplyOptions, warn io.Writer) (api.Applied, error) {
+func (f *routeFiles) apply(
+	ctx context.Context,
+	client *api.Client,
+	o api.ApplyOptions,
+	warn io.Writer,
+) (api.Applied, error) {
 	if err := f.checkClashes(ctx, client, o); err != nil {
 		return api.Applied{}, err
 	}
@@ -116,7 +121,10 @@ func (f *routeFiles) ask(cmd *cobra.Command, client *api.Client, o api.ApplyOpti
 	answers := cmd.ErrOrStderr()
 	check, err := client.Check(cmd.Context(), f.doc, o)
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusNotFound {
-		err = fmt.Errorf("the node at %s can't check the change on the other nodes, because it is older than meshgw 0.2.0", client.Base())
+		err = fmt.Errorf(
+			"the node at %s can't check the change on the other nodes, because it is older than meshgw 0.2.0",
+			client.Base(),
+		)
 		if !strict {
 			printf(answers, "warning: %v\n", err)
 		}

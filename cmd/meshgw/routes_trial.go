@@ -228,7 +228,10 @@ func nextSteps(t *api.Trial) []string {
 		const format = "each step takes %v: then %s, and after that the change is applied for all"
 		return []string{fmt.Sprintf(format, length, strings.Join(later, ", ")), sooner}
 	case length > 0:
-		return []string{fmt.Sprintf("after %v the change is applied for all, unless it causes more errors", length), sooner}
+		return []string{
+			fmt.Sprintf("after %v the change is applied for all, unless it causes more errors", length),
+			sooner,
+		}
 	}
 	return []string{"next: meshgw routes trial grow SHARE, promote or stop"}
 }

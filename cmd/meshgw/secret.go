@@ -137,7 +137,12 @@ func printWarnings(w io.Writer, text string) {
 }
 
 func secretListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the names of all secrets", Example: "  meshgw secret list\n  meshgw secret list -o json", Args: cli.NoArgs}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the names of all secrets",
+		Example: "  meshgw secret list\n  meshgw secret list -o json",
+		Args:    cli.NoArgs,
+	}
 	return withResult(cmd, (*api.Client).Secrets, printSecrets)
 }
 

@@ -48,10 +48,14 @@ var ErrKey = errors.New("the peer does not know our gossip key")
 var errNoGossip = errors.New("this is not the gossip port (--bind) of a node")
 
 // ErrUntrusted is returned if one of the two nodes rejects the mesh certificate of the other.
-var ErrUntrusted = errors.New("the mesh certificates of the two nodes are of different CAs, one has expired, or a clock is wrong")
+var ErrUntrusted = errors.New(
+	"the mesh certificates of the two nodes are of different CAs, one has expired, or a clock is wrong",
+)
 
 // ErrCertificate is returned if only one of the two nodes has a mesh certificate.
-var ErrCertificate = errors.New("one of the two nodes has no mesh certificate: start every node with --mesh-ca, --mesh-cert and --mesh-key")
+var ErrCertificate = errors.New(
+	"one of the two nodes has no mesh certificate: start every node with --mesh-ca, --mesh-cert and --mesh-key",
+)
 
 // Open makes a stream of a connection to another node, with TLS if secure is not nil. It
 // closes c if that fails. keys is nil without encryption.

@@ -49,7 +49,12 @@ func Bind(file []byte, origins []string, allowCustomTLS bool, headers ...string)
 	if err != nil {
 		return nil, errCredential // the error could quote the credential
 	}
-	c := content{Origins: origins, Headers: headers, AllowCustomTLS: allowCustomTLS, Credential: textfile.Trim(string(text))}
+	c := content{
+		Origins:        origins,
+		Headers:        headers,
+		AllowCustomTLS: allowCustomTLS,
+		Credential:     textfile.Trim(string(text)),
+	}
 	if err := c.normalize(); err != nil {
 		return nil, err
 	}
@@ -58,7 +63,11 @@ func Bind(file []byte, origins []string, allowCustomTLS bool, headers ...string)
 
 // Load returns the credential of an upstream that has one. It fails unless all the endpoints may get the credential.
 // It skips SRV names and endpoint sets, so call it again for each address that these resolve to.
-func Load(secrets files.Secrets, upstream *routetable.Service, endpoints ...routetable.Address) (credential string, err error) {
+func Load(
+	secrets files.Secrets,
+	upstream *routetable.Service,
+	endpoints ...routetable.Address,
+) (credential string, err error) {
 	path := upstream.Spec.Credentials.Secret
 	if !files.NamesSecret(path) {
 		return "", errors.New("a credential must be a secret of the mesh")
@@ -75,10 +84,18 @@ func Load(secrets files.Secrets, upstream *routetable.Service, endpoints ...rout
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	if key := customVerification(upstream.TLS); key != "" && !c.AllowCustomTLS {
-		return "", fmt.Errorf("%s may not be sent with tls.%s: remove that key, or store the secret with --allow-custom-tls", path, key)
+		return "", fmt.Errorf(
+			"%s may not be sent with tls.%s: remove that key, or store the secret with --allow-custom-tls",
+			path,
+			key,
+		)
 	}
 	if header := upstream.Spec.Credentials.Header; !c.allowsHeader(header) {
-		return "", fmt.Errorf("%s may not be sent in the header %s: to allow that, store the secret with --header %[2]s", path, header)
+		return "", fmt.Errorf(
+			"%s may not be sent in the header %s: to allow that, store the secret with --header %[2]s",
+			path,
+			header,
+		)
 	}
 	for _, e := range endpoints {
 		if !e.SRV && !e.Set && !slices.Contains(c.Origins, originOf(e)) {
@@ -104,7 +121,9 @@ func (c *content) normalize() error {
 	for i, text := range c.Origins {
 		var ok bool
 		if origins[i], ok = parseOrigin(text); !ok {
-			return errors.New("expected an origin such as https://api.example.com or http://10.0.1.10:8000, without a path")
+			return errors.New(
+				"expected an origin such as https://api.example.com or http://10.0.1.10:8000, without a path",
+			)
 		}
 	}
 	c.Origins = origins

@@ -65,7 +65,10 @@ func (a authority) validAt(now time.Time) ([]byte, error) {
 func (a authority) checkStarted(now time.Time) error {
 	c, err := x509.ParseCertificate(a.Certificate)
 	if err == nil && now.Before(c.NotBefore) {
-		err = fmt.Errorf("the new CA is not valid before %s, so the clock of this node or of the node that runs the command is wrong", c.NotBefore.Format(time.RFC3339))
+		err = fmt.Errorf(
+			"the new CA is not valid before %s, so the clock of this node or of the node that runs the command is wrong",
+			c.NotBefore.Format(time.RFC3339),
+		)
 	}
 	return err
 }
@@ -74,7 +77,10 @@ func (a authority) checkStarted(now time.Time) error {
 // A zero time, which a node of release 0.4.0 sends, passes.
 func checkClock(own, other time.Time) error {
 	if skew := own.Sub(other).Abs(); !other.IsZero() && skew > clockSlack/2 {
-		return fmt.Errorf("the clocks differ by %s, so certificates would be rejected: correct the wrong clock and run the command again", skew.Round(time.Minute))
+		return fmt.Errorf(
+			"the clocks differ by %s, so certificates would be rejected: correct the wrong clock and run the command again",
+			skew.Round(time.Minute),
+		)
 	}
 	return nil
 }

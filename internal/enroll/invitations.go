@@ -39,7 +39,10 @@ func (all invitations) add(id string, added invitation, now time.Time) (invitati
 		}
 	}
 	if len(next) > maxInvitations {
-		return nil, fmt.Errorf("this node has %d tokens that have not expired: use --count for many machines, or run 'meshgw invite --cancel'", maxInvitations)
+		return nil, fmt.Errorf(
+			"this node has %d tokens that have not expired: use --count for many machines, or run 'meshgw invite --cancel'",
+			maxInvitations,
+		)
 	}
 	return next, nil
 }

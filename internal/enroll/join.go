@@ -124,12 +124,20 @@ func (m *Member) Check(ctx context.Context, token Token) error {
 	case err != nil:
 		return err
 	}
-	return errors.New("this machine already belongs to a mesh, but the token is from another mesh, or this node's keys were revoked or replaced. " +
-		"To replace its credentials and its data, add --force")
+	return errors.New(
+		"this machine already belongs to a mesh, but the token is from another mesh, or this node's keys were revoked or replaced. " +
+			"To replace its credentials and its data, add --force",
+	)
 }
 
 // askIssuer sends a request to the first address at which the node that issued a token responds.
-func askIssuer(ctx context.Context, dial Dial, token Token, id *Identity, request applicant) (_ joinResponse, address string, _ error) {
+func askIssuer(
+	ctx context.Context,
+	dial Dial,
+	token Token,
+	id *Identity,
+	request applicant,
+) (_ joinResponse, address string, _ error) {
 	secure, err := id.tlsConfig()
 	if err != nil {
 		return joinResponse{}, "", err
@@ -149,14 +157,23 @@ func askIssuer(ctx context.Context, dial Dial, token Token, id *Identity, reques
 		}
 		failures = append(failures, fmt.Errorf("%s: %w", address, err))
 	}
-	err = fmt.Errorf("could not join through the node that issued the token. That node must be running, and its gossip port must be open to this machine:\n%w", errors.Join(failures...))
+	err = fmt.Errorf(
+		"could not join through the node that issued the token. That node must be running, and its gossip port must be open to this machine:\n%w",
+		errors.Join(failures...),
+	)
 	if slices.ContainsFunc(failures, func(err error) bool { return !errors.Is(err, errOtherIssuer) }) {
 		err = temporaryError{err}
 	}
 	return joinResponse{}, "", err
 }
 
-func ask(ctx context.Context, dial Dial, address string, secure *tls.Config, request applicant) (response joinResponse, err error) {
+func ask(
+	ctx context.Context,
+	dial Dial,
+	address string,
+	secure *tls.Config,
+	request applicant,
+) (response joinResponse, err error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	c, err := connect(ctx, dial, address, secure)
@@ -214,12 +231,21 @@ func (n *Node) respond(a applicant, from string) joinResponse {
 	invitation := Token{text: a.Token}.ID()[:8]
 	grant, err := n.admit(a)
 	if err != nil {
-		n.refusalLog.Warn().Err(err).Str("from", from).Str("member", a.Name).Str("invitation", invitation).Msg("refused an attempt to join")
+		n.refusalLog.Warn().
+			Err(err).
+			Str("from", from).
+			Str("member", a.Name).
+			Str("invitation", invitation).
+			Msg("refused an attempt to join")
 		response.Refusal = err.Error()
 		return response
 	}
 	if !isPinned { // otherwise the machine repeats an interrupted join
-		n.log.Info().Str("from", from).Str("member", a.Name).Str("invitation", invitation).Msg("admitted a node with a join token")
+		n.log.Info().
+			Str("from", from).
+			Str("member", a.Name).
+			Str("invitation", invitation).
+			Msg("admitted a node with a join token")
 	}
 	response.Grant = grant
 	return response
@@ -260,7 +286,11 @@ func (n *Node) admit(a applicant) (*Grant, error) {
 	if isRunning {
 		taken = errors.New(nameInUse + a.Name + ": choose another name with --node, or stop that node first")
 	} else if isRefused || n.isReserved(c) {
-		taken = fmt.Errorf("another machine has just joined with the name %s, which is reserved for that machine for %.0f minutes: choose another name with --node", a.Name, reservedFor.Minutes())
+		taken = fmt.Errorf(
+			"another machine has just joined with the name %s, which is reserved for that machine for %.0f minutes: choose another name with --node",
+			a.Name,
+			reservedFor.Minutes(),
+		)
 	}
 	before := n.state.Load().Pins
 	g := &Grant{Seeds: seeds(members)}

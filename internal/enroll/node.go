@@ -112,7 +112,10 @@ func (n *Node) Feature() filter.Feature {
 		Name:     "enrollment",
 		Services: map[string]filter.Service{rotationService: n.serveOrder},
 		API: map[string]filter.AdminHandler{
-			"POST /invite": n.serveInvite, "GET /invitations": n.serveInvitations, "POST /cancel": n.serveCancel, "POST /revoke": n.serveRevoke,
+			"POST /invite":     n.serveInvite,
+			"GET /invitations": n.serveInvitations,
+			"POST /cancel":     n.serveCancel,
+			"POST /revoke":     n.serveRevoke,
 		},
 	}
 	if n.identity != nil {
@@ -174,7 +177,10 @@ func (n *Node) update(change func(*state) error) error {
 // checkEnrolled returns why this node cannot invite, renew or take part in a revocation.
 func (n *Node) checkEnrolled() error {
 	if n.identity == nil {
-		return fmt.Errorf("%s was not set up by 'meshgw init' or 'meshgw join', so it has no automatic mesh certificate", n.cfg.Node.Name)
+		return fmt.Errorf(
+			"%s was not set up by 'meshgw init' or 'meshgw join', so it has no automatic mesh certificate",
+			n.cfg.Node.Name,
+		)
 	}
 	return n.state.Load().checkName(n.cfg.Node.Name, n.identity)
 }
@@ -312,7 +318,12 @@ func (n *Node) serveInvite(_ *http.Request, caller string, decode func(any) erro
 	if err != nil {
 		return nil, problem(err)
 	}
-	n.log.Info().Str("invitation", token.ID()[:8]).Int("count", added.Count).Time("expires", added.Expires).Str("by", caller).Msg("issued a join token")
+	n.log.Info().
+		Str("invitation", token.ID()[:8]).
+		Int("count", added.Count).
+		Time("expires", added.Expires).
+		Str("by", caller).
+		Msg("issued a join token")
 	return api.Invitation{
 		Token:     token.text,
 		Node:      n.cfg.Node.Name,

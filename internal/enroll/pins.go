@@ -84,7 +84,10 @@ func (all pins) add(signer *Identity, p pin) (pins, error) {
 	case known:
 		return nil, errors.New("this machine's key has been replaced, or belongs to another node name")
 	case len(all) >= maxPins:
-		return nil, fmt.Errorf("%d nodes have joined since the last revocation: revoke a former node with 'meshgw remove NODE --revoke', which forgets all former nodes", maxPins)
+		return nil, fmt.Errorf(
+			"%d nodes have joined since the last revocation: revoke a former node with 'meshgw remove NODE --revoke', which forgets all former nodes",
+			maxPins,
+		)
 	case taken:
 		p.Serial = all[newest].Serial + 1
 	}

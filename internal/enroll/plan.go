@@ -122,7 +122,9 @@ func (s *state) readOrder(message []byte, self string) (o order, coordinator str
 	}
 	signer, pinned := s.Pins[m.Signer]
 	if !pinned || s.Pins.current()[signer.Name] != m.Signer {
-		return o, "", errors.New("the key of the coordinating node is not pinned here; if that node has just joined, try again in a few seconds")
+		return o, "", errors.New(
+			"the key of the coordinating node is not pinned here; if that node has just joined, try again in a few seconds",
+		)
 	}
 	if err := m.verify(forOrder, signer, &o); err != nil {
 		return o, "", err
@@ -141,7 +143,10 @@ func (s *state) remaining(o order) (pins, error) {
 	for _, key := range o.Remaining {
 		p, pinned := s.Pins[key]
 		if !pinned || current[p.Name] != key {
-			return nil, fmt.Errorf("the key %.16s is not pinned here. If its node has just joined, try again in a few seconds. If an earlier revocation was interrupted, repeat that command first", key)
+			return nil, fmt.Errorf(
+				"the key %.16s is not pinned here. If its node has just joined, try again in a few seconds. If an earlier revocation was interrupted, repeat that command first",
+				key,
+			)
 		}
 		kept[key] = p
 	}

@@ -67,7 +67,12 @@ func (n *Node) serveRevoke(r *http.Request, caller string, decode func(any) erro
 	n.log.Info().Str("member", request.Node).Str("by", caller).Msg("revoking a node")
 	first.Generation = generation + 1
 	if err := n.replaceKeys(ctx, p, first); err != nil {
-		return nil, api.NewProblem(http.StatusServiceUnavailable, "%s is not revoked yet. The mesh keeps working; run the command again when these nodes can take part:\n%v", request.Node, err)
+		return nil, api.NewProblem(
+			http.StatusServiceUnavailable,
+			"%s is not revoked yet. The mesh keeps working; run the command again when these nodes can take part:\n%v",
+			request.Node,
+			err,
+		)
 	}
 	report.Removed = n.forget(r.Context(), request.Node)
 	return report, nil

@@ -44,7 +44,10 @@ func (n *Node) serveOrder(message []byte) ([]byte, error) {
 	case stepFinish:
 		n.log.Info().Str("by", coordinator).Msg("replaced the gossip key and the mesh CA")
 	}
-	confirmation, err := n.identity.sign(forReceipt, receipt{Attempt: o.Attempt, Step: o.Step, Generation: n.state.Load().Generation})
+	confirmation, err := n.identity.sign(
+		forReceipt,
+		receipt{Attempt: o.Attempt, Step: o.Step, Generation: n.state.Load().Generation},
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +89,10 @@ func (n *Node) check(o order) error {
 	if _, hasMeshCA, err := n.externalCAs(); err != nil {
 		return err
 	} else if hasMeshCA {
-		return fmt.Errorf("the file %s of mesh_tls.ca contains the automatic mesh CA, which would stay trusted. Remove that certificate from the file", n.cfg.MeshTLS.ExternalCA)
+		return fmt.Errorf(
+			"the file %s of mesh_tls.ca contains the automatic mesh CA, which would stay trusted. Remove that certificate from the file",
+			n.cfg.MeshTLS.ExternalCA,
+		)
 	}
 	// Rewriting the keyring without a change detects a read-only file.
 	return n.changeKeyring(func(keys [][]byte) [][]byte { return keys })

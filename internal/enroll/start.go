@@ -49,8 +49,13 @@ func ReadMember(cfg *config.Config) (*Member, error) {
 		err = json.Unmarshal(data, &m.state)
 	}
 	if isMissingKey(err) {
-		return nil, fmt.Errorf("%s has the key of the mesh CA: %w. Add the old gossip key to the end of %s for one start, or join again. %s",
-			path, err, cfg.Gossip.KeyringFile, joinAgain)
+		return nil, fmt.Errorf(
+			"%s has the key of the mesh CA: %w. Add the old gossip key to the end of %s for one start, or join again. %s",
+			path,
+			err,
+			cfg.Gossip.KeyringFile,
+			joinAgain,
+		)
 	} else if err != nil {
 		return nil, fmt.Errorf("read %s: %w. %s", path, err, joinAgain)
 	}
@@ -154,8 +159,14 @@ func recordOf(cfg *config.Config) *membership.Record {
 	return &membership.Record{
 		Seeds: cfg.Gossip.Join,
 		Settings: map[string]string{
-			"node": cfg.Node.Name, "region": cfg.Node.Region, "zone": cfg.Node.Zone, "advertise": cfg.Gossip.Advertise,
-			"bind": cfg.Gossip.Bind, "mesh": cfg.Listen.Mesh, "profile": cfg.Gossip.Profile, "mesh-cert-lifetime": cfg.MeshTLS.Lifetime.String(),
+			"node":               cfg.Node.Name,
+			"region":             cfg.Node.Region,
+			"zone":               cfg.Node.Zone,
+			"advertise":          cfg.Gossip.Advertise,
+			"bind":               cfg.Gossip.Bind,
+			"mesh":               cfg.Listen.Mesh,
+			"profile":            cfg.Gossip.Profile,
+			"mesh-cert-lifetime": cfg.MeshTLS.Lifetime.String(),
 		},
 	}
 }

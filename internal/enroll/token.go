@@ -37,7 +37,11 @@ func newToken(addresses []string, issuerKey []byte) Token {
 	_, _ = rand.Read(secret) // never fails
 	data := append(binary.BigEndian.AppendUint16(nil, uint16(len(joined))), joined...)
 	data = append(append(data, issuer[:]...), secret...)
-	return Token{text: tokenPrefix + base64.RawURLEncoding.EncodeToString(data), addresses: addresses, issuer: fingerprint(issuerKey)}
+	return Token{
+		text:      tokenPrefix + base64.RawURLEncoding.EncodeToString(data),
+		addresses: addresses,
+		issuer:    fingerprint(issuerKey),
+	}
 }
 
 // ParseToken decodes a token, or the command that 'meshgw invite' printed. It ignores quotes around the token, and

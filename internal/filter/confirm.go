@@ -19,7 +19,11 @@ func (h *Host) Confirm(ctx context.Context, service string, request []byte) (con
 
 // ConfirmWithRetries is like Confirm, but repeats the calls until all nodes have confirmed or ctx ends. The service
 // must be idempotent.
-func (h *Host) ConfirmWithRetries(ctx context.Context, service string, request []byte) (confirmed int, unconfirmed []string) {
+func (h *Host) ConfirmWithRetries(
+	ctx context.Context,
+	service string,
+	request []byte,
+) (confirmed int, unconfirmed []string) {
 	answered := map[string]bool{}
 	for {
 		confirmed, unconfirmed = h.confirm(ctx, service, request, answered)
@@ -30,7 +34,12 @@ func (h *Host) ConfirmWithRetries(ctx context.Context, service string, request [
 }
 
 // confirm makes one round of calls, and adds the nodes that answer to answered.
-func (h *Host) confirm(ctx context.Context, service string, request []byte, answered map[string]bool) (confirmed int, unconfirmed []string) {
+func (h *Host) confirm(
+	ctx context.Context,
+	service string,
+	request []byte,
+	answered map[string]bool,
+) (confirmed int, unconfirmed []string) {
 	answered[h.Node] = true
 	for node := range h.Mesh.CallAll(ctx, service, request) {
 		answered[node] = true

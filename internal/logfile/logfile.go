@@ -39,7 +39,10 @@ func (f *File) Reopen() error {
 	// Without O_NONBLOCK, opening a named pipe would wait until the pipe has a reader.
 	next, err := os.OpenFile(f.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NONBLOCK, mode)
 	if errors.Is(err, syscall.EROFS) {
-		return fmt.Errorf("%w; the systemd unit allows only /var/log/meshgw, unless you add a directory to ReadWritePaths", err)
+		return fmt.Errorf(
+			"%w; the systemd unit allows only /var/log/meshgw, unless you add a directory to ReadWritePaths",
+			err,
+		)
 	}
 	if err != nil {
 		return err

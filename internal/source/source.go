@@ -20,7 +20,10 @@ func Name(ctx context.Context, client *api.Client) (string, error) {
 		return "", fmt.Errorf("check the admin token: %w", err)
 	}
 	if caller.Role != api.RoleSource {
-		return "", fmt.Errorf("the token has the role %s: it needs the role source, which keeps the controller's routes apart from routes that users apply", caller.Role)
+		return "", fmt.Errorf(
+			"the token has the role %s: it needs the role source, which keeps the controller's routes apart from routes that users apply",
+			caller.Role,
+		)
 	}
 	name, _, _ := strings.Cut(caller.Name, "@")
 	return name, nil

@@ -76,7 +76,11 @@ func (t *Table) Apply(ctx context.Context, spec *routetable.Spec, refused map[st
 }
 
 // write sends a table. inMesh is the table that the mesh has accepted as a whole before, or nil.
-func (t *Table) write(ctx context.Context, spec routetable.Spec, inMesh *routetable.Spec) (refused map[string]string, err error) {
+func (t *Table) write(
+	ctx context.Context,
+	spec routetable.Spec,
+	inMesh *routetable.Spec,
+) (refused map[string]string, err error) {
 	// Checking with all nodes first doubles the work. Nodes can only lack ports and their certificates, so the check is
 	// skipped if the listeners are unchanged.
 	force := !t.CheckAlways && inMesh != nil && reflect.DeepEqual(spec.Listeners, inMesh.Listeners)

@@ -30,7 +30,9 @@ var (
 // asn1Sequence is the first byte of a key in DER and of a PKCS #12 file, before the length.
 const asn1Sequence = 0x30
 
-var errBinary = errors.New("a binary file, expected PEM: convert it with openssl pkcs12 -in FILE -nodes -out NEW (.pfx, .p12), or with openssl pkey -inform DER -in FILE -out NEW (a key)")
+var errBinary = errors.New(
+	"a binary file, expected PEM: convert it with openssl pkcs12 -in FILE -nodes -out NEW (.pfx, .p12), or with openssl pkey -inform DER -in FILE -out NEW (a key)",
+)
 
 func isBinary(data []byte) bool {
 	return len(data) > 1 && data[0] == asn1Sequence && data[1] >= utf8.RuneSelf

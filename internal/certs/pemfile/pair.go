@@ -28,7 +28,12 @@ func Pair(certPath, keyPath string, read Reader) (tls.Certificate, error) {
 	if public := publicOf(key); public != nil {
 		chain = sortChain(chain, public)
 		if !public.Equal(chain[0].PublicKey) {
-			return tls.Certificate{}, fmt.Errorf("%s: the key does not match the certificate in %s, which is for %s", keyPath, certPath, subject(chain[0]))
+			return tls.Certificate{}, fmt.Errorf(
+				"%s: the key does not match the certificate in %s, which is for %s",
+				keyPath,
+				certPath,
+				subject(chain[0]),
+			)
 		}
 	}
 	var text bytes.Buffer
@@ -55,11 +60,21 @@ func privateKeyIn(path string, data []byte) (*block, error) {
 	}
 	switch key := &blocks[i]; {
 	case key.encrypted || key.kind == "ENCRYPTED PRIVATE KEY":
-		return nil, fmt.Errorf("%s:%d: the key is encrypted, and the gateway cannot ask for its passphrase: remove the passphrase with openssl pkey -in %s -out NEW", path, key.line, path)
+		return nil, fmt.Errorf(
+			"%s:%d: the key is encrypted, and the gateway cannot ask for its passphrase: remove the passphrase with openssl pkey -in %s -out NEW",
+			path,
+			key.line,
+			path,
+		)
 	case key.err != nil:
 		return nil, fmt.Errorf("%s:%d: %w", path, key.line, key.err)
 	case key.kind == "OPENSSH PRIVATE KEY":
-		return nil, fmt.Errorf("%s:%d: the key is in OpenSSH format: convert it to PEM with ssh-keygen -p -m PKCS8 -f %s", path, key.line, path)
+		return nil, fmt.Errorf(
+			"%s:%d: the key is in OpenSSH format: convert it to PEM with ssh-keygen -p -m PKCS8 -f %s",
+			path,
+			key.line,
+			path,
+		)
 	default:
 		return key, nil
 	}

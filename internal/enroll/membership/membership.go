@@ -32,7 +32,10 @@ type Record struct {
 // Remembers reports whether a record keeps the setting with this flag. It keeps who the node is and where its
 // peers reach it. It keeps no setting that widens trust, so that deleting such a setting takes effect.
 func Remembers(flag string) bool {
-	return slices.Contains([]string{"node", "region", "zone", "advertise", "bind", "mesh", "profile", "mesh-cert-lifetime"}, flag)
+	return slices.Contains(
+		[]string{"node", "region", "zone", "advertise", "bind", "mesh", "profile", "mesh-cert-lifetime"},
+		flag,
+	)
 }
 
 // Encode returns the content of File.

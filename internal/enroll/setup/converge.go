@@ -42,7 +42,10 @@ func checkSharesKey(given, inUse string) error {
 	}
 	keys, err := enroll.ReadKeyring(inUse)
 	if err == nil && !slices.ContainsFunc(keys, func(key []byte) bool { return bytes.Equal(key, wanted[0]) }) {
-		err = fmt.Errorf("this machine is already a node of a mesh whose gossip key is not the key in %s. Leave out --keyring, and change keys with 'meshgw keys rotate'", given)
+		err = fmt.Errorf(
+			"this machine is already a node of a mesh whose gossip key is not the key in %s. Leave out --keyring, and change keys with 'meshgw keys rotate'",
+			given,
+		)
 	}
 	return err
 }

@@ -60,7 +60,11 @@ func inspect(ctx context.Context, o Options) (*machine, error) {
 	m.isMember = membership.Exists(m.dataDir) && m.settings.get("mesh-cert") == ""
 	changesDataDir := !m.isMember && !o.Force && m.dataDir != dirSoFar
 	if changesDataDir && m.existingConfig() != "" && membership.Exists(dirSoFar) {
-		return nil, fmt.Errorf("this machine is already a node of a mesh, with its data in %s. To use %s, stop the node and move the data there first", dirSoFar, m.dataDir)
+		return nil, fmt.Errorf(
+			"this machine is already a node of a mesh, with its data in %s. To use %s, stop the node and move the data there first",
+			dirSoFar,
+			m.dataDir,
+		)
 	}
 	if m.record, err = membership.Read(m.dataDir); err != nil && !o.Force {
 		return nil, fmt.Errorf("%w. To join again, run 'meshgw join --force TOKEN'", err)
@@ -167,7 +171,9 @@ func (m *machine) setDataAside() error {
 	if err != nil {
 		return err
 	}
-	ofNode := regexp.MustCompile(`\.snapshot($|\.)|^(identity|peers|taking|source|sealed|findings|keyring|membership)\.json$|^mesh-(ca|cert|key|hpke-key)\.pem$`)
+	ofNode := regexp.MustCompile(
+		`\.snapshot($|\.)|^(identity|peers|taking|source|sealed|findings|keyring|membership)\.json$|^mesh-(ca|cert|key|hpke-key)\.pem$`,
+	)
 	aside := "before-join-" + time.Now().UTC().Format("20060102-150405")
 	moved := false
 	for _, e := range entries {

@@ -56,7 +56,10 @@ func Init(ctx context.Context, o Options) (Result, error) {
 	defer release()
 	switch {
 	case m.settings.get("mesh-cert") != "":
-		return Result{}, fmt.Errorf("%s already has a mesh certificate from another CA: run init on a new machine", m.Config)
+		return Result{}, fmt.Errorf(
+			"%s already has a mesh certificate from another CA: run init on a new machine",
+			m.Config,
+		)
 	case m.isMember:
 		_, cfg, err := m.readMember()
 		if err != nil {
@@ -64,8 +67,11 @@ func Init(ctx context.Context, o Options) (Result, error) {
 		}
 		return m.converge(ctx, cfg, "This machine is already a node of a mesh, so nothing was changed.")
 	case exists(m.inDataDir(enroll.StateFile)) && exists(m.inDataDir("identity.json")): // an interrupted init leaves no identity
-		return Result{}, fmt.Errorf("%s has only a part of the keys of a node in a mesh. Join that mesh again with 'meshgw join --force TOKEN'. "+
-			"To create a new mesh instead, empty the directory", m.dataDir)
+		return Result{}, fmt.Errorf(
+			"%s has only a part of the keys of a node in a mesh. Join that mesh again with 'meshgw join --force TOKEN'. "+
+				"To create a new mesh instead, empty the directory",
+			m.dataDir,
+		)
 	}
 	return m.found(ctx)
 }
@@ -119,9 +125,13 @@ func (m *machine) checkNoSplit(cfg *config.Config, keepsKey bool) error {
 	if !hasMesh || staysReachable {
 		return nil
 	}
-	return fmt.Errorf("this node belongs to a mesh without mesh certificates, and init would cut it off from the other nodes, so nothing was changed. "+
-		"To convert a mesh that has a keyring, add 'mesh_tls: {streams: prefer}' to %s and run init again. Then run 'meshgw join --force TOKEN' on each "+
-		"other machine. To create a new mesh instead, empty %s and remove gossip.join from the settings", m.Config, m.dataDir)
+	return fmt.Errorf(
+		"this node belongs to a mesh without mesh certificates, and init would cut it off from the other nodes, so nothing was changed. "+
+			"To convert a mesh that has a keyring, add 'mesh_tls: {streams: prefer}' to %s and run init again. Then run 'meshgw join --force TOKEN' on each "+
+			"other machine. To create a new mesh instead, empty %s and remove gossip.join from the settings",
+		m.Config,
+		m.dataDir,
+	)
 }
 
 // Join makes this machine a node of the mesh that issued the token. It can be repeated after any failure.
@@ -145,7 +155,10 @@ func Join(ctx context.Context, token enroll.Token, o Options) (Result, error) {
 			return Result{}, err
 		}
 	case !p.Installing && !hasJoined && !o.Force && m.oldKeyring() != "":
-		return Result{}, fmt.Errorf("this machine already belongs to a mesh, because it has the keyring %s. To replace its credentials and its data, add --force", m.oldKeyring())
+		return Result{}, fmt.Errorf(
+			"this machine already belongs to a mesh, because it has the keyring %s. To replace its credentials and its data, add --force",
+			m.oldKeyring(),
+		)
 	}
 	return m.join(ctx, token, p)
 }
@@ -281,7 +294,10 @@ func (m *machine) configure(fromMesh map[string][]string) (config.Config, error)
 	m.settings.remove("mesh-key")
 	for _, flag := range []string{"routes", "upstream"} { // each node would overwrite the mesh's routes with its own routes
 		if key := m.settings.remove(flag); key != "" {
-			m.note("The setting %s was removed, because the nodes of a mesh share their routes. Change routes with 'meshgw routes apply'.", key)
+			m.note(
+				"The setting %s was removed, because the nodes of a mesh share their routes. Change routes with 'meshgw routes apply'.",
+				key,
+			)
 		}
 	}
 	cfg, err := m.check()

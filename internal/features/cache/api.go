@@ -37,7 +37,11 @@ func (c *cache) purge(r *http.Request, caller string, decode func(any) error) (a
 	}
 	rules := c.routes.Load().rules[ask.Route]
 	if len(rules) == 0 {
-		return nil, api.NewProblem(http.StatusNotFound, "no route named %.200q has a cache: `meshgw routes list` shows the routes", ask.Route)
+		return nil, api.NewProblem(
+			http.StatusNotFound,
+			"no route named %.200q has a cache: `meshgw routes list` shows the routes",
+			ask.Route,
+		)
 	}
 	id, err := c.purges.add(p)
 	if err != nil {
@@ -103,10 +107,17 @@ func parseURLs(field string, texts []string) (all []string, err error) {
 			host, _, err = canonical.ParseHost(nil, target.Authority)
 		}
 		if err != nil || string(target.Path) == "*" {
-			return nil, invalid("%s: expected a path such as /products or a URL such as https://shop.example.com/products, got %.200q", field, text)
+			return nil, invalid(
+				"%s: expected a path such as /products or a URL such as https://shop.example.com/products, got %.200q",
+				field,
+				text,
+			)
 		}
 		if field == "prefix" && strings.HasSuffix(text, "*") {
-			return nil, invalid("prefix: expected no wildcard, because a prefix matches whatever follows it, got %.200q", text)
+			return nil, invalid(
+				"prefix: expected no wildcard, because a prefix matches whatever follows it, got %.200q",
+				text,
+			)
 		}
 		selector := string(host) + string(selectorPath(target.Sent))
 		if len(target.Query) > 0 || (field == "prefix" && strings.HasSuffix(text, "?")) {

@@ -145,7 +145,9 @@ func (c *cache) capacity(isUsed bool) int64 {
 	}
 	if isUsed {
 		c.warnOnce.Do(func() {
-			c.host.Log.Warn().Int64("bytes", most).Msg("the cache is limited to a quarter of the memory budget, which is less than --cache-size")
+			c.host.Log.Warn().
+				Int64("bytes", most).
+				Msg("the cache is limited to a quarter of the memory budget, which is less than --cache-size")
 		})
 	}
 	return most

@@ -50,7 +50,11 @@ func (e *entry) response(now time.Time, parameters string) *filter.Response {
 	age := int64(e.policy.Age(now) / time.Second)
 	left := int64(e.policy.Lifetime()/time.Second) - age
 	fields := message.Append(httpcache.Without(e.fields, "age"), "age", strconv.AppendInt(nil, age, 10))
-	return &filter.Response{Status: e.status, Fields: appendStatus(fields, parameters+"; ttl="+strconv.FormatInt(left, 10)), Body: e.body}
+	return &filter.Response{
+		Status: e.status,
+		Fields: appendStatus(fields, parameters+"; ttl="+strconv.FormatInt(left, 10)),
+		Body:   e.body,
+	}
 }
 
 // appendStatus adds this cache to Cache-Status (RFC 9211), after the caches that are closer to the origin.

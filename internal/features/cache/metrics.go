@@ -50,12 +50,24 @@ func newMetrics(s *store) *metrics {
 	m.all = []prometheus.Collector{
 		m.requests,
 		gauge("meshgw_cache_entries", "Number of responses in the cache.", func(u usage) int64 { return u.entries }),
-		gauge("meshgw_cache_bytes", "Memory that the cache uses, including responses that are still arriving.", func(u usage) int64 { return u.bytes }),
+		gauge(
+			"meshgw_cache_bytes",
+			"Memory that the cache uses, including responses that are still arriving.",
+			func(u usage) int64 { return u.bytes },
+		),
 		gauge("meshgw_cache_capacity_bytes", "Memory that the cache may use.", func(u usage) int64 {
 			return u.capacity
 		}),
-		counter("meshgw_cache_evictions_total", "Responses that were removed from the cache to make room.", func(u usage) int64 { return u.evicted }),
-		counter("meshgw_cache_purged_total", "Responses that were removed from the cache by a purge, or by a request that changed their URL.", func(u usage) int64 { return u.purged }),
+		counter(
+			"meshgw_cache_evictions_total",
+			"Responses that were removed from the cache to make room.",
+			func(u usage) int64 { return u.evicted },
+		),
+		counter(
+			"meshgw_cache_purged_total",
+			"Responses that were removed from the cache by a purge, or by a request that changed their URL.",
+			func(u usage) int64 { return u.purged },
+		),
 	}
 	return m
 }

@@ -34,7 +34,12 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 	for i, limit := range applicable {
 		q := limit.Quotas[0]
 		x.Scratch.LimitSubject = x.AppendLimitSubject(x.Scratch.LimitSubject[:0], limit.Key)
-		ask := quota.Ask{Limit: q, Key: limiter.Key(q, x.Scratch.LimitSubject), Cost: c.estimate(limit), Charge: quota.ChargeReservation}
+		ask := quota.Ask{
+			Limit:  q,
+			Key:    limiter.Key(q, x.Scratch.LimitSubject),
+			Cost:   c.estimate(limit),
+			Charge: quota.ChargeReservation,
+		}
 		all[i] = reservation{limit: limit, ask: ask}
 		if all[i].exceedsBurst() {
 			all[i].decision = quota.Decision{Verdict: quota.Deny, Limit: q, RetryAfter: q.Window}

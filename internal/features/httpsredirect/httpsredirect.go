@@ -64,7 +64,13 @@ func (c Config) intercept(x *exchange.Exchange) *filter.Response {
 		return nil
 	}
 	request := &x.Scratch.Match
-	*request = routetable.Request{Listener: x.Listener, Method: x.Method, Host: x.Host, Path: x.Path, Fields: &x.Scratch.View}
+	*request = routetable.Request{
+		Listener: x.Listener,
+		Method:   x.Method,
+		Host:     x.Host,
+		Path:     x.Path,
+		Fields:   &x.Scratch.View,
+	}
 	if announced := cors.Preflight(x.Method, x.Fields); announced != nil {
 		request.Method = announced
 	}
@@ -78,7 +84,10 @@ func (c Config) intercept(x *exchange.Exchange) *filter.Response {
 		})
 		return nil
 	}
-	return &filter.Response{Status: http.StatusPermanentRedirect, Fields: message.Append(nil, "location", c.location(x))}
+	return &filter.Response{
+		Status: http.StatusPermanentRedirect,
+		Fields: message.Append(nil, "location", c.location(x)),
+	}
 }
 
 func (c Config) location(x *exchange.Exchange) []byte {

@@ -27,18 +27,28 @@ func (f *feature) logOutUser(r *http.Request, caller string, decode func(any) er
 		service = logoutAllService
 		f.retireKeys()
 	case ask.User == "" || len(ask.User) > maxUser:
-		return nil, api.NewProblem(http.StatusUnprocessableEntity, "user: expected a user's sub, email or preferred_username, of up to %d bytes", maxUser)
+		return nil, api.NewProblem(
+			http.StatusUnprocessableEntity,
+			"user: expected a user's sub, email or preferred_username, of up to %d bytes",
+			maxUser,
+		)
 	}
 	change, err := f.ended.end(f.node.Now().UnixMilli(), key)
 	confirmed, unconfirmed := f.node.Confirm(r.Context(), service, change)
 	if ask.All {
-		f.node.Log.Info().Str("by", caller).Msg("ended all logins, and retired the keys of cookies and TLS session tickets")
+		f.node.Log.Info().
+			Str("by", caller).
+			Msg("ended all logins, and retired the keys of cookies and TLS session tickets")
 	} else {
 		f.node.Log.Info().Str("user", ask.User).Str("by", caller).Msg("ended the logins of a user")
 	}
 	f.count("logout", err == nil)
 	if err != nil {
-		return nil, api.NewProblem(http.StatusServiceUnavailable, "the logout is in effect, but may not survive a restart: %v", err)
+		return nil, api.NewProblem(
+			http.StatusServiceUnavailable,
+			"the logout is in effect, but may not survive a restart: %v",
+			err,
+		)
 	}
 	return api.Logout{User: ask.User, Confirmed: confirmed, Unconfirmed: unconfirmed}, nil
 }

@@ -76,8 +76,10 @@ func (f *feature) callback(x *exchange.Exchange, methods []*method) *filter.Resp
 func (f *feature) attemptOf(x *exchange.Exchange, state string) (a attempt, err error) {
 	value := string(x.StickyCookie(attemptCookie(x, state).name))
 	if state == "" || value == "" {
-		return a, stale("this browser has no login in progress with that state. The login may be finished or older than 30 minutes, " +
-			"it may have begun on another host, or the browser may block cookies")
+		return a, stale(
+			"this browser has no login in progress with that state. The login may be finished or older than 30 minutes, " +
+				"it may have begun on another host, or the browser may block cookies",
+		)
 	}
 	if sealed, err := encoding.DecodeString(value); err == nil && f.cfg.SharesKeys {
 		ctx, cancel := context.WithTimeout(context.Background(), awaitKeyFor)
@@ -86,7 +88,9 @@ func (f *feature) attemptOf(x *exchange.Exchange, state string) (a attempt, err 
 	}
 	switch err := f.open(value, &a, "attempt", string(x.Host), state); {
 	case errors.Is(err, rotating.ErrUnknownKey):
-		return a, stale("the login began at a node whose cookie key this node does not have. Nodes share their keys only over encrypted gossip")
+		return a, stale(
+			"the login began at a node whose cookie key this node does not have. Nodes share their keys only over encrypted gossip",
+		)
 	case err != nil:
 		return a, stale("the state does not match the login that this browser has begun")
 	case f.node.Now().UnixMilli() > a.End:
@@ -132,7 +136,10 @@ func (f *feature) complete(x *exchange.Exchange, a attempt, query url.Values) (f
 func checkAnswer(p *provider, query url.Values) error {
 	switch {
 	case query.Has("iss") && query.Get("iss") != p.IssuerURL: // RFC 9207
-		return answerError{status: http.StatusBadRequest, reason: "the answer comes from another issuer than the one that was asked"}
+		return answerError{
+			status: http.StatusBadRequest,
+			reason: "the answer comes from another issuer than the one that was asked",
+		}
 	case query.Has("error"):
 		code := query.Get("error")
 		description := query.Get("error_description")
@@ -140,7 +147,10 @@ func checkAnswer(p *provider, query url.Values) error {
 		isExpired := code == "temporarily_unavailable" && description == "authentication_expired"
 		return answerError{http.StatusForbidden, "the provider answered " + quoteError(code, description), isExpired}
 	case !query.Has("iss") && p.sendsIssuer():
-		return answerError{status: http.StatusBadRequest, reason: "the answer lacks the parameter iss, which the provider promises to send"}
+		return answerError{
+			status: http.StatusBadRequest,
+			reason: "the answer lacks the parameter iss, which the provider promises to send",
+		}
 	case query.Get("code") == "":
 		return answerError{status: http.StatusBadRequest, reason: "the provider's answer has no code"}
 	}
@@ -203,7 +213,10 @@ func (m *method) checkFreshness(idToken claims, a attempt) error {
 	case !hasTime:
 		return errors.New("the ID token lacks the claim auth_time, which the parameter max_age requires")
 	case authenticated+maxAge < float64(begun.Add(-auth.Leeway).Unix()):
-		return answerError{status: http.StatusForbidden, reason: "the user's last authentication at the provider is older than max_age allows"}
+		return answerError{
+			status: http.StatusForbidden,
+			reason: "the user's last authentication at the provider is older than max_age allows",
+		}
 	}
 	return nil
 }

@@ -105,7 +105,10 @@ func (p *policy) claimNames() []string {
 // the error message.
 func (p *policy) admit(x *exchange.Exchange, c claims, owner string) *filter.AuthError {
 	if why := p.rules.Denial(c); why != "" {
-		return &filter.AuthError{Error: problem.Error{Code: problem.Denied, Detail: owner + " " + why}, Rank: filter.NotAllowed}
+		return &filter.AuthError{
+			Error: problem.Error{Code: problem.Denied, Detail: owner + " " + why},
+			Rank:  filter.NotAllowed,
+		}
 	}
 	x.Claims = p.trusted(c)
 	for _, h := range p.headers {

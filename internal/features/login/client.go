@@ -79,12 +79,24 @@ func (c client) secret() (found auth.ClientSecret, err error) {
 	case stored.Issuer == "":
 	case c.discoveryURL != "": // the document decides where the secret goes
 		if originOf(c.discoveryURL) != originOf(stored.Issuer) {
-			return found, fmt.Errorf("secret %s is only for %.200q, and discovery_url names another server: store the secret again with --issuer %s", name, stored.Issuer, c.secretOwner())
+			return found, fmt.Errorf(
+				"secret %s is only for %.200q, and discovery_url names another server: store the secret again with --issuer %s",
+				name,
+				stored.Issuer,
+				c.secretOwner(),
+			)
 		}
 	case documentURL(stored.Issuer) != documentURL(c.issuer):
-		return found, fmt.Errorf("secret %s is only for the issuer %.200q: correct issuer, or store the secret again with another --issuer", name, stored.Issuer)
+		return found, fmt.Errorf(
+			"secret %s is only for the issuer %.200q: correct issuer, or store the secret again with another --issuer",
+			name,
+			stored.Issuer,
+		)
 	case c.url != "" && originOf(c.url) != originOf(c.issuer):
-		return found, fmt.Errorf("secret %s is only for its issuer, so url must have the scheme, host and port of the issuer", name)
+		return found, fmt.Errorf(
+			"secret %s is only for its issuer, so url must have the scheme, host and port of the issuer",
+			name,
+		)
 	}
 	return stored, nil
 }

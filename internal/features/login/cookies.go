@@ -68,7 +68,11 @@ func (j *jar) write(x *exchange.Exchange, value string, lasts time.Duration) (fi
 		value += "." // so that the last part is short
 	}
 	if len(value) > maxCookieParts*maxCookieValue {
-		return nil, fmt.Errorf("the login needs %d bytes of cookies, and at most %d are possible: have the provider send fewer groups or roles", len(value), maxCookieParts*maxCookieValue)
+		return nil, fmt.Errorf(
+			"the login needs %d bytes of cookies, and at most %d are possible: have the provider send fewer groups or roles",
+			len(value),
+			maxCookieParts*maxCookieValue,
+		)
 	}
 	for _, name := range j.names(x) {
 		c := cookie{name: name, path: "/", domain: j.domain}

@@ -102,7 +102,8 @@ func localPath(x *exchange.Exchange, address string) (path string, ok bool) {
 		return "", false
 	}
 	isPath := u.Scheme == "" && u.Host == "" && strings.HasPrefix(address, "/")
-	isOwnURL := (u.Scheme == "https" || u.Scheme == "http") && strings.EqualFold(u.Host, string(x.PublicAuthority(x.Authority)))
+	isOwnURL := (u.Scheme == "https" || u.Scheme == "http") &&
+		strings.EqualFold(u.Host, string(x.PublicAuthority(x.Authority)))
 	if !isPath && !isOwnURL {
 		return "", false
 	}

@@ -131,10 +131,14 @@ func (m *method) sendToProvider(x *exchange.Exchange) *filter.AuthError {
 func (m *method) begin(x *exchange.Exchange, path, try string) ([]message.Field, *filter.AuthError) {
 	p, err := m.providers.get(m.source)
 	if err != nil {
-		return nil, unavailable("The discovery document of the login provider cannot be loaded. `meshgw status` has the reason.")
+		return nil, unavailable(
+			"The discovery document of the login provider cannot be loaded. `meshgw status` has the reason.",
+		)
 	}
 	if _, err := m.secret(); err != nil || p.AuthURL == "" {
-		return nil, unavailable("The route lacks its client secret, or its provider has no login page. `meshgw status` has the reason.")
+		return nil, unavailable(
+			"The route lacks its client secret, or its provider has no login page. `meshgw status` has the reason.",
+		)
 	}
 	inCookie, inState := m.destinations(x, path)
 	state := rand.Text()[:randomInState] + try + m.seal(inState, "state", string(x.Host))
@@ -147,7 +151,12 @@ func (m *method) begin(x *exchange.Exchange, path, try string) ([]message.Field,
 		RedirectURI: origin + string(x.Proxied.Prefix) + callbackPath,
 		End:         m.node.Now().Add(attemptLifetime).UnixMilli(),
 	}
-	config := oauth2.Config{ClientID: m.id, Endpoint: oauth2.Endpoint{AuthURL: p.AuthURL}, Scopes: m.scopes, RedirectURL: a.RedirectURI}
+	config := oauth2.Config{
+		ClientID:    m.id,
+		Endpoint:    oauth2.Endpoint{AuthURL: p.AuthURL},
+		Scopes:      m.scopes,
+		RedirectURL: a.RedirectURI,
+	}
 	options := []oauth2.AuthCodeOption{oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier)}
 	for name, value := range m.spec.Parameters {
 		options = append(options, oauth2.SetAuthURLParam(name, value))
@@ -177,5 +186,8 @@ func attemptCookie(x *exchange.Exchange, state string) cookie {
 
 // found returns a redirect whose location is in fields.
 func found(fields []message.Field) *filter.Response {
-	return &filter.Response{Status: http.StatusFound, Fields: message.Append(fields, "cache-control", []byte("no-store"))}
+	return &filter.Response{
+		Status: http.StatusFound,
+		Fields: message.Append(fields, "cache-control", []byte("no-store")),
+	}
 }

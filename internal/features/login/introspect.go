@@ -58,7 +58,9 @@ func (f *feature) newIntrospector(rule *routetable.Rule, spec *routetable.Intros
 	if spec.Cache != nil {
 		in.keepFor = time.Duration(*spec.Cache)
 	}
-	in.scope = sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %d", in.source, spec.URL, spec.ClientID, spec.ClientSecret, in.keepFor))
+	in.scope = sha256.Sum256(
+		fmt.Appendf(nil, "%q %q %q %q %d", in.source, spec.URL, spec.ClientID, spec.ClientSecret, in.keepFor),
+	)
 	return in
 }
 
@@ -82,7 +84,13 @@ func (in *introspector) Authenticate(x *exchange.Exchange) *filter.AuthError {
 	c, err := in.claimsOf(token)
 	switch {
 	case errors.Is(err, errBusy):
-		return &filter.AuthError{Rank: filter.Undecided, Error: problem.Error{Code: problem.Overloaded, Detail: "Too many tokens are being checked. Try again in a few seconds."}}
+		return &filter.AuthError{
+			Rank: filter.Undecided,
+			Error: problem.Error{
+				Code:   problem.Overloaded,
+				Detail: "Too many tokens are being checked. Try again in a few seconds.",
+			},
+		}
 	case err != nil:
 		return unavailable("The provider cannot be asked about the token. `meshgw status` has the reason.")
 	}
@@ -94,7 +102,10 @@ func (in *introspector) Authenticate(x *exchange.Exchange) *filter.AuthError {
 }
 
 func invalidToken(x *exchange.Exchange, why string) *filter.AuthError {
-	return &filter.AuthError{Rank: filter.BadCredentials, Error: problem.Error{Code: problem.Unauthenticated, Detail: why, Fields: x.Rule.Auth.InvalidChallenge}}
+	return &filter.AuthError{
+		Rank:  filter.BadCredentials,
+		Error: problem.Error{Code: problem.Unauthenticated, Detail: why, Fields: x.Rule.Auth.InvalidChallenge},
+	}
 }
 
 // whyInvalid returns why the provider's answer does not describe an access token for this route, or the empty string.
@@ -109,7 +120,9 @@ func (in *introspector) whyInvalid(c claims) string {
 		return "The token is not active: it is unknown, expired or revoked."
 	case hasPassed(c.first("exp"), in.node.Now()):
 		return "The token has expired."
-	case isOtherThan("token_type", "bearer", "access_token"), isOtherThan("token_use", "access_token", "access"), isBound:
+	case isOtherThan("token_type", "bearer", "access_token"),
+		isOtherThan("token_use", "access_token", "access"),
+		isBound:
 		return "The token is not a bearer access token."
 	case len(c["iss"]) > 0 && c.first("iss") != in.issuer,
 		in.spec.Audience != "" && len(c["aud"]) > 0 && !slices.Contains(c["aud"], in.spec.Audience):
@@ -192,7 +205,9 @@ func (in *introspector) ask(token string) (claims, error) {
 	}
 	c, err := auth.ParseClaims(body)
 	if err != nil || len(c["active"]) != 1 {
-		return nil, errors.New("the answer of the introspection endpoint is not a JSON object of up to 64 KiB with the member active")
+		return nil, errors.New(
+			"the answer of the introspection endpoint is not a JSON object of up to 64 KiB with the member active",
+		)
 	}
 	if len(c["scope"]) == 1 {
 		c["scope"] = strings.Fields(c["scope"][0])
@@ -201,13 +216,23 @@ func (in *introspector) ask(token string) (claims, error) {
 }
 
 // post returns the body of the endpoint's answer. Any status but 200 is an *oauth2.RetrieveError.
-func (in *introspector) post(ctx context.Context, p *provider, token, secret string, secretInBody bool) ([]byte, error) {
+func (in *introspector) post(
+	ctx context.Context,
+	p *provider,
+	token, secret string,
+	secretInBody bool,
+) ([]byte, error) {
 	form := url.Values{"token": {token}, "token_type_hint": {"access_token"}}
 	if secretInBody {
 		form.Set("client_id", in.id)
 		form.Set("client_secret", secret)
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, cmp.Or(in.url, p.IntrospectionURL), strings.NewReader(form.Encode()))
+	request, err := http.NewRequestWithContext(
+		ctx,
+		http.MethodPost,
+		cmp.Or(in.url, p.IntrospectionURL),
+		strings.NewReader(form.Encode()),
+	)
 	if err != nil {
 		return nil, errors.New("the URL of the introspection endpoint is malformed")
 	}

@@ -123,7 +123,10 @@ func New(node *filter.Host, cfg Config) filter.Feature {
 		Run:       f.run,
 		States:    []states.Row{f.keys.Row(), f.ended.row()},
 		Services: map[string]filter.Service{
-			refreshService: f.serveRefresh, linkService: f.serveLink, logoutService: f.ended.serve, logoutAllService: f.serveLogoutAll,
+			refreshService:   f.serveRefresh,
+			linkService:      f.serveLink,
+			logoutService:    f.ended.serve,
+			logoutAllService: f.serveLogoutAll,
 		},
 		API:     map[string]filter.AdminHandler{"POST /logout": f.logOutUser},
 		Metrics: []prometheus.Collector{f.events},
@@ -155,7 +158,10 @@ func (f *feature) intercept(x *exchange.Exchange) *filter.Response {
 
 // handlerFor returns the handler of one of the gateway's own paths, and the methods of the host. Without methods, the
 // path is left to the routes.
-func (f *feature) handlerFor(in *registry, host, path []byte) (handle func(*exchange.Exchange, []*method) *filter.Response, methods []*method) {
+func (f *feature) handlerFor(
+	in *registry,
+	host, path []byte,
+) (handle func(*exchange.Exchange, []*method) *filter.Response, methods []*method) {
 	switch string(path) {
 	case loginPath:
 		handle = f.start
@@ -303,7 +309,10 @@ func CheckCookieDomain(l *routetable.Login) error {
 		return nil
 	}
 	if suffix, _ := publicsuffix.PublicSuffix(l.Domain()); suffix == l.Domain() {
-		return fmt.Errorf("browsers accept no cookie for %s, because it is a public suffix: use your own domain below it", suffix)
+		return fmt.Errorf(
+			"browsers accept no cookie for %s, because it is a public suffix: use your own domain below it",
+			suffix,
+		)
 	}
 	return nil
 }

@@ -30,7 +30,12 @@ func (f *feature) logOut(x *exchange.Exchange, methods []*method) *filter.Respon
 	fields := message.Append(nil, "cache-control", []byte("no-store"))
 	if !isIntended(x) {
 		// The status is an error, so that a script does not take the page for a logout.
-		return page(http.StatusForbidden, fields, "Do you want to log out of this site?", `<form method="post"><button>Log out</button></form>`)
+		return page(
+			http.StatusForbidden,
+			fields,
+			"Do you want to log out of this site?",
+			`<form method="post"><button>Log out</button></form>`,
+		)
 	}
 	chosen := methods[0]
 	done := map[string]bool{}
@@ -86,7 +91,12 @@ func loggedOut(x *exchange.Exchange, fields []message.Field, next string) *filte
 	case next != "":
 		return &filter.Response{Status: http.StatusSeeOther, Fields: message.Append(fields, "location", []byte(next))}
 	}
-	return page(http.StatusOK, fields, title, paragraph("You may still be logged in at your login provider.")+link(ownPath(x, loginPath), "Log in again"))
+	return page(
+		http.StatusOK,
+		fields,
+		title,
+		paragraph("You may still be logged in at your login provider.")+link(ownPath(x, loginPath), "Log in again"),
+	)
 }
 
 // isIntended reports whether the user or the site itself has asked for a logout. Another site has not, and neither has

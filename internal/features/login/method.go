@@ -43,7 +43,11 @@ type method struct {
 }
 
 func (f *feature) newMethod(rule *routetable.Rule, spec *routetable.Login) *method {
-	rules := claimcheck.Rules{Require: spec.Require, EmailDomains: spec.EmailDomains, AllowUnverifiedEmail: spec.AllowUnverifiedEmail}
+	rules := claimcheck.Rules{
+		Require:              spec.Require,
+		EmailDomains:         spec.EmailDomains,
+		AllowUnverifiedEmail: spec.AllowUnverifiedEmail,
+	}
 	m := &method{
 		client:   f.loginClient(rule, spec),
 		policy:   newPolicy(rules, spec.Headers),
@@ -102,7 +106,9 @@ func (m *method) Authenticate(x *exchange.Exchange) *filter.AuthError {
 		if filter.IsNavigation(x) {
 			return m.sendToProvider(x)
 		}
-		return unavailable("The login provider has not confirmed this login for over an hour, so open the page again to log in. `meshgw status` has the reason.")
+		return unavailable(
+			"The login provider has not confirmed this login for over an hour, so open the page again to log in. `meshgw status` has the reason.",
+		)
 	}
 	if m.needsConfirmation(s) || m.lacksToken(s, now) {
 		return m.askForLogin(x)
@@ -204,7 +210,10 @@ func (m *method) sessionCookie(x *exchange.Exchange, s *session) ([]message.Fiel
 	sealed := m.seal(s, "session", m.scope, string(m.site(x)))
 	// The browser would be redirected forever.
 	if m.open(sealed, new(session), "session", m.scope, string(m.site(x))) != nil {
-		return nil, fmt.Errorf("the claims of the login have more than %d bytes: have the provider send fewer groups or roles", maxUnsealed)
+		return nil, fmt.Errorf(
+			"the claims of the login have more than %d bytes: have the provider send fewer groups or roles",
+			maxUnsealed,
+		)
 	}
 	return m.jar.write(x, sealed, time.UnixMilli(s.End).Sub(m.node.Now()))
 }

@@ -50,7 +50,8 @@ type document struct {
 func (d *document) sendsIssuer() bool { return d.PromisesIssuer == true || d.PromisesIssuer == "true" }
 
 func (d *document) wantsSecretInBody() bool {
-	return slices.Contains(d.AuthMethods, "client_secret_post") && !slices.Contains(d.AuthMethods, "client_secret_basic")
+	return slices.Contains(d.AuthMethods, "client_secret_post") &&
+		!slices.Contains(d.AuthMethods, "client_secret_basic")
 }
 
 // context returns the context for the calls of one step. A step goes on if its client leaves, because the provider

@@ -145,7 +145,10 @@ func (ps *providers) load(ctx context.Context, from source) discovery {
 		if err == nil {
 			d = discovery{provider: found, loaded: time.Now(), cas: cas}
 		} else if d.err == nil && ctx.Err() == nil {
-			ps.node.Log.Error().Err(err).Str("issuer", from.issuer).Msg("could not load the discovery document of a login provider, will try again")
+			ps.node.Log.Error().
+				Err(err).
+				Str("issuer", from.issuer).
+				Msg("could not load the discovery document of a login provider, will try again")
 		}
 		d.err = err
 		d.tried = time.Now()
@@ -209,7 +212,11 @@ func (ps *providers) record(c client, err error) {
 		return
 	}
 	if last := ps.failures[c.key()]; now.Sub(last.at) > time.Minute {
-		ps.node.Log.Error().Err(err).Str("issuer", c.issuer).Str("route", c.rule.Name).Msg("a call to a login provider failed")
+		ps.node.Log.Error().
+			Err(err).
+			Str("issuer", c.issuer).
+			Str("route", c.rule.Name).
+			Msg("a call to a login provider failed")
 		ps.failures[c.key()] = failure{err.Error(), now}
 	}
 }

@@ -16,7 +16,10 @@ import (
 
 // requestTokens calls the token endpoint with the client's credentials. Pass its error to describeTokenError before
 // anybody reads it, because the error may quote the response.
-func (c client) requestTokens(p *provider, grant func(*oauth2.Config) (*oauth2.Token, error)) (token *oauth2.Token, err error) {
+func (c client) requestTokens(
+	p *provider,
+	grant func(*oauth2.Config) (*oauth2.Token, error),
+) (token *oauth2.Token, err error) {
 	err = c.withSecret(p, func(secret string, inBody bool) (err error) {
 		endpoint := oauth2.Endpoint{TokenURL: p.TokenURL, AuthStyle: oauth2.AuthStyleInHeader}
 		if inBody {

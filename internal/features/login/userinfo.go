@@ -16,7 +16,13 @@ import (
 // consult returns the claims of an ID token, which may be nil, together with those of the UserInfo endpoint. Many
 // providers leave claims such as email out of the ID token. consult asks the endpoint only if the token lacks one of
 // the wanted claims. The error is that of the endpoint, and the statements are valid in spite of it.
-func (p *provider) consult(ctx context.Context, token *oauth2.Token, idToken claims, subject string, wanted []string) (statements, error) {
+func (p *provider) consult(
+	ctx context.Context,
+	token *oauth2.Token,
+	idToken claims,
+	subject string,
+	wanted []string,
+) (statements, error) {
 	if p.UserInfoURL == "" || !leavesOpen(idToken, wanted) {
 		return statements{idToken: idToken}, nil
 	}

@@ -113,9 +113,18 @@ func (a *adminAPI) off(r *http.Request, caller string, decode func(any) error) (
 	wider := a.store.index.Load().find([]byte(host))
 	switch {
 	case errors.Is(err, owned.ErrUnknown) && wider != nil:
-		return nil, api.NewProblem(http.StatusNotFound, "%s has no maintenance of its own, but is covered by that of %s: turn that off instead", host, wider.shown.Host)
+		return nil, api.NewProblem(
+			http.StatusNotFound,
+			"%s has no maintenance of its own, but is covered by that of %s: turn that off instead",
+			host,
+			wider.shown.Host,
+		)
 	case errors.Is(err, owned.ErrUnknown):
-		return nil, api.NewProblem(http.StatusNotFound, "%s is not in maintenance mode: `meshgw maintenance list` shows the hosts that are", host)
+		return nil, api.NewProblem(
+			http.StatusNotFound,
+			"%s is not in maintenance mode: `meshgw maintenance list` shows the hosts that are",
+			host,
+		)
 	case err != nil:
 		return nil, saved.Problem("maintenance of "+host, err)
 	}
@@ -126,7 +135,9 @@ func (a *adminAPI) off(r *http.Request, caller string, decode func(any) error) (
 		result.Maintenance = ended.shown
 	}
 	if wider != nil {
-		result.Warnings = []string{fmt.Sprintf("requests for %s still get 503, because %s is in maintenance mode", host, wider.shown.Host)}
+		result.Warnings = []string{
+			fmt.Sprintf("requests for %s still get 503, because %s is in maintenance mode", host, wider.shown.Host),
+		}
 	}
 	return result, nil
 }
@@ -150,7 +161,10 @@ func parseHost(text string) (string, error) {
 		host = "*." + host
 	}
 	if err != nil || port != 0 || !routetable.IsHostPattern(host) {
-		return "", invalid(`host: expected a name such as shop.example.com, "*.example.com" or "*", in ASCII and without scheme, port or path, got %.300q`, text)
+		return "", invalid(
+			`host: expected a name such as shop.example.com, "*.example.com" or "*", in ASCII and without scheme, port or path, got %.300q`,
+			text,
+		)
 	}
 	return host, nil
 }

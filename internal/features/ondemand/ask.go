@@ -168,7 +168,10 @@ func (s *Starter) start(ctx context.Context, upstream string) {
 		err = s.post(ctx, d.Start)
 	}
 	if err != nil {
-		s.cfg.Log.Warn().Err(err).Str("upstream", upstream).Msg("could not start the upstream; trying again while requests wait")
+		s.cfg.Log.Warn().
+			Err(err).
+			Str("upstream", upstream).
+			Msg("could not start the upstream; trying again while requests wait")
 	}
 	s.cfg.Called(upstream, "start", err)
 	if r := s.records.find(upstream); err == nil && r.isStopped() && r.ID == stopped.ID {

@@ -60,7 +60,12 @@ func New(host *filter.Host, plane Plane, post func(ctx context.Context, url stri
 type stateCollector struct{ plane Plane }
 
 func (stateCollector) description() *prometheus.Desc {
-	return prometheus.NewDesc("meshgw_on_demand", "State of an upstream that is started on demand: running, asleep, starting or failing; always 1.", []string{"upstream", "state"}, nil)
+	return prometheus.NewDesc(
+		"meshgw_on_demand",
+		"State of an upstream that is started on demand: running, asleep, starting or failing; always 1.",
+		[]string{"upstream", "state"},
+		nil,
+	)
 }
 
 // Describe implements prometheus.Collector.

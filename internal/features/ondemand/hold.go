@@ -28,7 +28,12 @@ func (h *holds) of(upstream string) hold {
 }
 
 // beginIfIdle holds the requests for an upstream if it was not used for idle. It returns how long ago it was used.
-func (h *holds) beginIfIdle(upstream string, idle time.Duration, id uint64, by string) (used time.Duration, rests bool) {
+func (h *holds) beginIfIdle(
+	upstream string,
+	idle time.Duration,
+	id uint64,
+	by string,
+) (used time.Duration, rests bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if used, rests = h.upstreams.Rest(upstream, idle); !rests {

@@ -32,7 +32,11 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 	status, part := evaluate(x.Fields, f)
 	switch status {
 	case 304:
-		return &filter.Response{Status: status, Fields: l.cacheFields(f), VariesByEncoding: l.variesByEncoding}, nil, nil
+		return &filter.Response{
+			Status:           status,
+			Fields:           l.cacheFields(f),
+			VariesByEncoding: l.variesByEncoding,
+		}, nil, nil
 	case 412:
 		x.Result.Reject(problem.Error{
 			Code:   problem.BadRequest,
@@ -82,7 +86,12 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 func wholeResponse(f *file, l labels) *filter.Response {
 	shared := f.whole.Load()
 	if shared == nil || shared.labels != l {
-		response := filter.Response{Status: 200, Fields: l.bodyFields(f), Body: f.content, VariesByEncoding: l.variesByEncoding}
+		response := filter.Response{
+			Status:           200,
+			Fields:           l.bodyFields(f),
+			Body:             f.content,
+			VariesByEncoding: l.variesByEncoding,
+		}
 		shared = &sharedResponse{response, l}
 		f.whole.Store(shared)
 	}

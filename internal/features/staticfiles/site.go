@@ -267,7 +267,11 @@ func (s *site) problemOf(x *exchange.Exchange, err error) problem.Error {
 	case socket.OutOfDescriptors(err):
 		return problem.Error{Code: problem.Overloaded, Detail: "The gateway is out of file descriptors."}
 	case errors.Is(err, errNoDirectory) || !s.dir.exists(): // the watcher logs the cause
-		return problem.Error{Code: problem.FileUnreadable, Status: 503, Detail: "The directory of the route is not available on this node."}
+		return problem.Error{
+			Code:   problem.FileUnreadable,
+			Status: 503,
+			Detail: "The directory of the route is not available on this node.",
+		}
 	case errors.Is(err, errNotFound), errors.Is(err, errIsDirectory), errors.Is(err, errNotRegular):
 		return notFound
 	case errors.Is(err, errNotHTML):
@@ -282,11 +286,20 @@ func (s *site) problemOf(x *exchange.Exchange, err error) problem.Error {
 	case errors.Is(err, errLink):
 		return notFound
 	case errors.Is(err, fs.ErrPermission):
-		return problem.Error{Code: problem.FileUnreadable, Status: 403, Detail: "The gateway has no permission to read the file."}
+		return problem.Error{
+			Code:   problem.FileUnreadable,
+			Status: 403,
+			Detail: "The gateway has no permission to read the file.",
+		}
 	}
 	return problem.Error{Code: problem.FileUnreadable, Detail: "The gateway could not read the file."}
 }
 
 func (s *site) logFailure(x *exchange.Exchange, err error) {
-	s.dir.log.Warn().Err(err).Str("route", s.route).Str("dir", s.dir.path).Bytes("path", x.Path).Msg("cannot serve a static file")
+	s.dir.log.Warn().
+		Err(err).
+		Str("route", s.route).
+		Str("dir", s.dir.path).
+		Bytes("path", x.Path).
+		Msg("cannot serve a static file")
 }

@@ -83,7 +83,8 @@ func Evaluate(status int, fields []message.Field, s Settings, requested, receive
 			p.onError = s.StaleOnError
 		}
 	}
-	return p, has(fields, "etag", "last-modified") || p.Use(&Request{}, received) != Validate || p.ReplacesError(received)
+	return p, has(fields, "etag", "last-modified") || p.Use(&Request{}, received) != Validate ||
+		p.ReplacesError(received)
 }
 
 // audience is stricter than RFC 9111 in three ways:
@@ -169,7 +170,11 @@ func IsTemporary(status int) bool {
 }
 
 // explicitLifetime returns the lifetime that the response states (RFC 9111, section 4.2.1).
-func explicitLifetime(d *fieldvalue.Directives, fields []message.Field, received time.Time) (lifetime time.Duration, stated bool) {
+func explicitLifetime(
+	d *fieldvalue.Directives,
+	fields []message.Field,
+	received time.Time,
+) (lifetime time.Duration, stated bool) {
 	switch {
 	case d.SharedMaxAge.Present:
 		return d.SharedMaxAge.Duration, true
@@ -211,7 +216,8 @@ func forbidsByPragma(fields []message.Field) bool {
 }
 
 func mentionsPrivacy(fields []message.Field) bool {
-	return fieldvalue.Mentions(fields, "cache-control", "private") || fieldvalue.Mentions(fields, "cache-control", "no-store")
+	return fieldvalue.Mentions(fields, "cache-control", "private") ||
+		fieldvalue.Mentions(fields, "cache-control", "no-store")
 }
 
 func isEventStream(fields []message.Field) bool {

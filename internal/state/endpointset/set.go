@@ -74,7 +74,10 @@ func CheckName(name string) error {
 	_, err := netip.ParseAddr(name)
 	isHostName := err != nil && len(name) <= maxName && canonical.IsHost(name)
 	if !isHostName || strings.HasSuffix(name, ".") || strings.ToLower(name) != name {
-		return fmt.Errorf("%q is not a valid name for an endpoint set: write it like a host name in lower case, such as cart.shop", name)
+		return fmt.Errorf(
+			"%q is not a valid name for an endpoint set: write it like a host name in lower case, such as cart.shop",
+			name,
+		)
 	}
 	return nil
 }

@@ -26,7 +26,12 @@ type Sets struct {
 
 // New returns Sets without any.
 func New() *Sets {
-	bounds := owned.Bounds{Entries: MaxParts, Key: maxName + 1 + maxRegion, Content: MaxAddresses * 270, Bytes: maxBytes}
+	bounds := owned.Bounds{
+		Entries: MaxParts,
+		Key:     maxName + 1 + maxRegion,
+		Content: MaxAddresses * 270,
+		Bytes:   maxBytes,
+	}
 	return &Sets{
 		parts: map[string][]Part{},
 		values: owned.NewMap(bounds, func(key string, content []byte) error {

@@ -133,7 +133,10 @@ func (f *File) replaceLocked(names []string) (err error) {
 	for _, name := range names {
 		f.node.Dir.Remove(name)
 	}
-	f.node.Log.Info().Str("file", names[0]).Int("files", len(names)).Msg("the old gossip key is back, and the entries of the file are restored")
+	f.node.Log.Info().
+		Str("file", names[0]).
+		Int("files", len(names)).
+		Msg("the old gossip key is back, and the entries of the file are restored")
 	return nil
 }
 

@@ -114,7 +114,12 @@ func (t *Table) Datagrams() map[string]func([]byte) {
 }
 
 // Open loads the states of an earlier run. meshFor returns how the file of a replicated state reaches the mesh.
-func (t *Table) Open(dir saved.Dir, keys saved.Keyring, meshFor func(state string) saved.Mesh, log zerolog.Logger) error {
+func (t *Table) Open(
+	dir saved.Dir,
+	keys saved.Keyring,
+	meshFor func(state string) saved.Mesh,
+	log zerolog.Logger,
+) error {
 	for _, row := range t.rows {
 		if row.File == nil {
 			continue
@@ -160,8 +165,11 @@ func (t *Table) Locked() (names []string) {
 func (t *Table) CheckLost(dir string) error {
 	for _, file := range t.opened {
 		if names := file.Locked(); len(names) > 0 && file.IsLost() {
-			return fmt.Errorf("%s is encrypted with a gossip key that is not in the keyring, and no other node has its entries. "+
-				"To keep the entries, add the old key to the end of the keyring file for one start. To start without them, delete the file and write the entries again", filepath.Join(dir, names[0]))
+			return fmt.Errorf(
+				"%s is encrypted with a gossip key that is not in the keyring, and no other node has its entries. "+
+					"To keep the entries, add the old key to the end of the keyring file for one start. To start without them, delete the file and write the entries again",
+				filepath.Join(dir, names[0]),
+			)
 		}
 	}
 	return nil

@@ -13,15 +13,19 @@ var (
 	query = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
 
 	sourceLine  = regexp.MustCompile(`\n *\d* \|.*`)
-	secretField = regexp.MustCompile(`^[^"]*(headers|query|cookies|identify|descriptor\.(entries|shared)|on_demand\.st|tls_ask|jwks|url|health_check\.path|gather\[\d+\]\.path)`)
-	quoted      = regexp.MustCompile(`"(?:[^"\\]|\\.)*"?`)
+	secretField = regexp.MustCompile(
+		`^[^"]*(headers|query|cookies|identify|descriptor\.(entries|shared)|on_demand\.st|tls_ask|jwks|url|health_check\.path|gather\[\d+\]\.path)`,
+	)
+	quoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"?`)
 
 	// gluedValue matches the field path of a header without a space after its colon: YAML reads the value as part of the key.
 	gluedValue = regexp.MustCompile(`(headers[\w.-]*):[^ ].*?: `)
 
 	// strayKey matches a key that may be part of a value: YAML ends an unquoted value in braces at a comma, and reads a
 	// header without a colon as one key.
-	strayKey = regexp.MustCompile(`((?:headers(?:\.set|\.add)?|query|cookies|identify)(?:\[\d+\])?)\..*?(: expected text, got nothing|: unknown key)`)
+	strayKey = regexp.MustCompile(
+		`((?:headers(?:\.set|\.add)?|query|cookies|identify)(?:\[\d+\])?)\..*?(: expected text, got nothing|: unknown key)`,
+	)
 )
 
 // URLs hides user:password@ and the query in the URLs of a text.

@@ -28,7 +28,12 @@ type program string
 // other nodes.
 func (p program) command(args ...string) *exec.Cmd {
 	environment := slices.DeleteFunc(os.Environ(), func(pair string) bool { return strings.HasPrefix(pair, "MESHGW_") })
-	return &exec.Cmd{Path: string(p), Args: append([]string{"meshgw"}, args...), Env: environment, SysProcAttr: childAttr()}
+	return &exec.Cmd{
+		Path:        string(p),
+		Args:        append([]string{"meshgw"}, args...),
+		Env:         environment,
+		SysProcAttr: childAttr(),
+	}
 }
 
 // run runs a command that ends by itself.

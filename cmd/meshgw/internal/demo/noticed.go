@@ -91,7 +91,13 @@ func (n noticed) err() error {
 	case n.failed == 0:
 		return nil
 	case n.late >= time.Second:
-		return fmt.Errorf("%d of %d requests failed, but this machine is too busy: for %s nothing ran at all. The last one failed with: %s", n.failed, n.requests, millis(n.late), n.reason)
+		return fmt.Errorf(
+			"%d of %d requests failed, but this machine is too busy: for %s nothing ran at all. The last one failed with: %s",
+			n.failed,
+			n.requests,
+			millis(n.late),
+			n.reason,
+		)
 	default:
 		return fmt.Errorf("%d of %d requests failed, the last one with: %s", n.failed, n.requests, n.reason)
 	}

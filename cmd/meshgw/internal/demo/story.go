@@ -51,7 +51,10 @@ func (d *demo) tell(ctx context.Context) error {
 	if len(scenes) == 0 {
 		return nil
 	}
-	d.screen.printf("\nUp to %d requests/s arrive, as from a load balancer. Now watch what breaks, and what clients notice.\n", d.Rate)
+	d.screen.printf(
+		"\nUp to %d requests/s arrive, as from a load balancer. Now watch what breaks, and what clients notice.\n",
+		d.Rate,
+	)
 	rows := []row{{"none, for comparison", d.clients.count()}}
 	d.countdown(ctx, calm, "the first fault comes")
 	for _, s := range scenes {
@@ -260,8 +263,14 @@ func (d *demo) serviceBreaks() scene {
 // describeFlood reports the rates that the flood has achieved. A slow machine sends fewer requests than it tries to.
 func describeFlood(n noticed, took time.Duration) string {
 	admitted := n.requests - n.limited - n.lost()
-	return fmt.Sprintf("%s itself: sent %.0f requests/s, of which %.0f/s were admitted; %d of %d requests were rejected with status 429",
-		floodTenant, float64(n.requests)/took.Seconds(), float64(admitted)/took.Seconds(), n.limited, n.requests)
+	return fmt.Sprintf(
+		"%s itself: sent %.0f requests/s, of which %.0f/s were admitted; %d of %d requests were rejected with status 429",
+		floodTenant,
+		float64(n.requests)/took.Seconds(),
+		float64(admitted)/took.Seconds(),
+		n.limited,
+		n.requests,
+	)
 }
 
 func (d *demo) endpointsIn(region string) (all []*endpoint) {
@@ -282,7 +291,9 @@ const (
 // waitReturn waits until the region of n serves all its requests itself.
 func (d *demo) waitReturn(ctx context.Context, n *node) {
 	defer d.screen.hide()
-	d.screen.printf("  Its endpoints are back. The traffic returns slowly, so that they are not overrun: this takes over a minute.\n")
+	d.screen.printf(
+		"  Its endpoints are back. The traffic returns slowly, so that they are not overrun: this takes over a minute.\n",
+	)
 	for begins := time.Now(); ctx.Err() == nil && time.Since(begins) < returnWithin; loop.Pause(ctx, time.Second) {
 		status, err := n.target.admin.Status(ctx)
 		share := shareAtHome(status)

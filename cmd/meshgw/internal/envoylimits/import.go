@@ -46,7 +46,11 @@ func (i *Importer) Add(file []byte) error {
 	if same >= 0 {
 		before := i.domains[same]
 		d.descriptors = slices.Concat(before.descriptors, d.descriptors)
-		d.ignored = slices.Concat(before.ignored, d.ignored, []string{"several files have this domain, and are merged as with MERGE_DOMAIN_CONFIG"})
+		d.ignored = slices.Concat(
+			before.ignored,
+			d.ignored,
+			[]string{"several files have this domain, and are merged as with MERGE_DOMAIN_CONFIG"},
+		)
 	}
 	if problems := duplicates(d.descriptors); problems != nil {
 		return problems
@@ -140,7 +144,12 @@ func (c *converter) addAll(parents, siblings []*descriptor) {
 		}
 		c.noteUntranslated(object, d)
 		if key := capturedKey(d, siblings); key != "" {
-			c.note(object, "the pattern applies only to the key %q, while envoyproxy/ratelimit also applies it to the key %q", d.key, key)
+			c.note(
+				object,
+				"the pattern applies only to the key %q, while envoyproxy/ratelimit also applies it to the key %q",
+				d.key,
+				key,
+			)
 		}
 		c.addAll(path, d.children)
 	}
@@ -199,7 +208,14 @@ func (c *converter) setRate(l *routetable.Limit, source *rateLimit) {
 		days := int64(unit / day)
 		l.Rate.N = (n + days - 1) / days
 		l.Burst = new(n)
-		c.note(object, "%d per %s became a burst of %d that refills at %s, because a rate that refills has no longer unit than a day", n, source.unit, n, l.Rate)
+		c.note(
+			object,
+			"%d per %s became a burst of %d that refills at %s, because a rate that refills has no longer unit than a day",
+			n,
+			source.unit,
+			n,
+			l.Rate,
+		)
 	case unit == time.Minute && n > 1:
 		l.Burst = new(n)
 	}
@@ -210,7 +226,11 @@ func (c *converter) setRate(l *routetable.Limit, source *rateLimit) {
 			interval, source.unit)
 	}
 	if perSecond > quota.MaxCallRate {
-		c.note(object, "several nodes count approximately while a node gets more than %v calls a second for one counter", quota.MaxCallRate)
+		c.note(
+			object,
+			"several nodes count approximately while a node gets more than %v calls a second for one counter",
+			quota.MaxCallRate,
+		)
 	}
 }
 

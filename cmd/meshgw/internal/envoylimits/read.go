@@ -77,7 +77,9 @@ func read(file []byte) (*document, error) {
 			break
 		}
 		if err != nil || (len(next.Content) > 0 && !isAbsent(next.Content[0])) {
-			return nil, errors.New("expected one YAML document, got several: the rate limit service reads only the first")
+			return nil, errors.New(
+				"expected one YAML document, got several: the rate limit service reads only the first",
+			)
 		}
 	}
 	var (

@@ -38,7 +38,9 @@ func InPod() (*Cluster, error) {
 	host := os.Getenv("KUBERNETES_SERVICE_HOST")
 	port := os.Getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" || port == "" {
-		return nil, errors.New("this is no pod of Kubernetes: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set")
+		return nil, errors.New(
+			"this is no pod of Kubernetes: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set",
+		)
 	}
 	return Open("https://"+net.JoinHostPort(host, port), accountDir)
 }
@@ -58,16 +60,22 @@ func Open(server, account string) (*Cluster, error) {
 		return nil, fmt.Errorf("read the service account: %w", err)
 	}
 	return &Cluster{
-		url:    server + "/api/v1/namespaces/" + strings.TrimSpace(string(namespace)) + "/secrets",
-		token:  strings.TrimSpace(string(token)),
-		client: &http.Client{Timeout: timeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}}},
+		url:   server + "/api/v1/namespaces/" + strings.TrimSpace(string(namespace)) + "/secrets",
+		token: strings.TrimSpace(string(token)),
+		client: &http.Client{
+			Timeout:   timeout,
+			Transport: &http.Transport{TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}},
+		},
 	}, nil
 }
 
 // annotations keep a secret when the release is deleted that had it in its chart, by Helm
 // or by Argo CD.
 func annotations() map[string]string {
-	return map[string]string{"helm.sh/resource-policy": "keep", "argocd.argoproj.io/sync-options": "Prune=false,Delete=false"}
+	return map[string]string{
+		"helm.sh/resource-policy":         "keep",
+		"argocd.argoproj.io/sync-options": "Prune=false,Delete=false",
+	}
 }
 
 // Keep makes a secret unless there is one with this name, whose data it leaves as they are.

@@ -175,7 +175,10 @@ func (l *Login) Validate(report check.Reporter) {
 	l.validateDomains(report)
 	l.validateTokenHeader(report)
 	if len(l.Require) == 0 && len(l.EmailDomains) == 0 && !l.Anyone {
-		report("", "say who may enter: set require, such as {groups: [staff]}, or email_domains, or set anyone: true to accept every account of the provider")
+		report(
+			"",
+			"say who may enter: set require, such as {groups: [staff]}, or email_domains, or set anyone: true to accept every account of the provider",
+		)
 	}
 	for field, scope := range report.Each("scopes", l.Scopes) {
 		if !isText(scope) || strings.ContainsAny(scope, ` "\`) {
@@ -190,7 +193,11 @@ func (l *Login) Validate(report check.Reporter) {
 		if slices.Contains(own, name) {
 			report("parameters."+name, "cannot be changed: the gateway decides this parameter itself")
 		} else if !check.IsToken(name) || !isText(l.Parameters[name]) {
-			report("parameters."+name, "expected the name of a query parameter, with a value of 1 to %d ASCII characters", maxText)
+			report(
+				"parameters."+name,
+				"expected the name of a query parameter, with a value of 1 to %d ASCII characters",
+				maxText,
+			)
 		}
 	}
 	if d := time.Duration(l.Lifetime); d != 0 && (d < time.Minute || d > maxLifetime) {
@@ -255,7 +262,10 @@ func (i *Introspect) Validate(report check.Reporter) {
 		report("client_secret", "expected the client's secret, or secret:NAME")
 	}
 	if len(i.Require) == 0 && !i.Anyone && i.Audience == "" {
-		report("", "say which tokens are accepted: set audience or require, or set anyone: true to accept every active token of the provider")
+		report(
+			"",
+			"say which tokens are accepted: set audience or require, or set anyone: true to accept every active token of the provider",
+		)
 	}
 	if i.URL != "" && !isURL(i.URL) {
 		report("url", "expected an http:// or https:// URL")

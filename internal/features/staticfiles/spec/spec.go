@@ -89,7 +89,11 @@ func (f *Files) Validate(report check.Reporter) {
 	}
 	for field, allowed := range report.Each("allow_hidden", f.AllowHidden) {
 		if !isCleanPath(allowed) || !strings.Contains(allowed, "/.") || strings.Contains(allowed, "*") {
-			report(field, "expected a path in dir with a name that begins with a dot and without wildcards, such as /.config, got %q", allowed)
+			report(
+				field,
+				"expected a path in dir with a name that begins with a dot and without wildcards, such as /.config, got %q",
+				allowed,
+			)
 		}
 	}
 	f.validateTry(report)
