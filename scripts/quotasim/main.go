@@ -27,8 +27,19 @@ func printScenarios(only string, first uint64, seeds int) {
 			continue
 		}
 		r := worstOf(sc, first, seeds, func() limiter { return &quotaLimiter{} })
-		fmt.Printf("| %s | %.1f | %.1f | %+.1f..%+.1f | %.1f | %.3f | %.2f | %.0f | %.0f |\n",
-			sc.name, r.overShort, r.overLong, r.totalLow, r.totalHigh, r.under, r.jain, r.converged, r.bytes, r.maxBytes)
+		fmt.Printf(
+			"| %s | %.1f | %.1f | %+.1f..%+.1f | %.1f | %.3f | %.2f | %.0f | %.0f |\n",
+			sc.name,
+			r.overShort,
+			r.overLong,
+			r.totalLow,
+			r.totalHigh,
+			r.under,
+			r.jain,
+			r.converged,
+			r.bytes,
+			r.maxBytes,
+		)
 	}
 }
 
