@@ -41,7 +41,10 @@ Do not copy the CA's key to the nodes. Existing files are never overwritten.
 'cert ca' and 'cert node' do that. The other commands are unrelated to the mesh CA, and
 manage the HTTPS certificates that the nodes obtain by ACME.`,
 		Example: "  meshgw cert ca\n  meshgw cert node eu-1\n  meshgw cert status shop.example.com",
-	}, certCACommand(), certNodeCommand(), certStatusCommand(), certRetryCommand(), certImportCommand(), certReplaceCommand(), certForgetCommand(), certDowngradeCommand())
+	},
+		certCACommand(), certNodeCommand(), certStatusCommand(), certRetryCommand(),
+		certImportCommand(), certReplaceCommand(), certForgetCommand(), certDowngradeCommand(),
+	)
 }
 
 func certCACommand() *cobra.Command {
