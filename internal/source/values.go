@@ -84,7 +84,8 @@ func (v *Values) Put(ctx context.Context, want, refused map[string]string) error
 			switch problem, _ := errors.AsType[*api.Problem](err); {
 			case err == nil:
 				v.Known[name] = v.told(want[name])
-			case problem != nil && (problem.Status == http.StatusUnprocessableEntity || problem.Status == http.StatusConflict):
+			case problem != nil &&
+				(problem.Status == http.StatusUnprocessableEntity || problem.Status == http.StatusConflict):
 				refused[v.kind+"/"+name] = problem.Error()
 			default:
 				return fmt.Errorf("write %s %s: %w", v.kind, name, err)
