@@ -52,7 +52,7 @@ func TestANodeThatStopsLetsClientsReceiveAll(t *testing.T) {
 	needs.Linux(t) // only Linux reports what a client has acknowledged
 	const size = 2 << 20
 	up := startRecorder(t, always(fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", size, strings.Repeat("a", size))))
-	certs, err := edgetls.Load([]edgetls.File{certificateFile(t, "a.test")}, "")
+	certs, err := edgetls.New(edgetls.Options{Files: []edgetls.File{certificateFile(t, "a.test")}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -56,7 +56,7 @@ func TestClientsBehindALoadBalancerAreKnown(t *testing.T) {
 }
 
 func TestClientsBehindALoadBalancerAreKnownOverTLSAndHTTP2(t *testing.T) {
-	certs, err := edgetls.Load([]edgetls.File{certificateFile(t, "a.test"), certificateFile(t, "10.0.0.1")}, "")
+	certs, err := edgetls.New(edgetls.Options{Files: []edgetls.File{certificateFile(t, "a.test"), certificateFile(t, "10.0.0.1")}})
 	if err != nil {
 		t.Fatal(err)
 	}

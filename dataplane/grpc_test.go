@@ -62,7 +62,7 @@ func TestGRPCInteropOverTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	certs, err := edgetls.Load([]edgetls.File{file}, "")
+	certs, err := edgetls.New(edgetls.Options{Files: []edgetls.File{file}})
 	if err != nil {
 		t.Fatal(err)
 	}

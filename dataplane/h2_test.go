@@ -106,7 +106,7 @@ func startTLSGateway(t *testing.T, spec *routetable.Spec) *gateway {
 
 func serverTLS(t *testing.T) *tls.Config {
 	t.Helper()
-	certs, err := edgetls.Load([]edgetls.File{certificateFile(t, "a.test")}, "")
+	certs, err := edgetls.New(edgetls.Options{Files: []edgetls.File{certificateFile(t, "a.test")}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -261,7 +261,7 @@ func TestCertificateShownForAnotherHostIsMisdirected(t *testing.T) {
 	edge := edgetls.File{Cert: dir + "/edge.crt", Key: dir + "/edge.key"}
 	writeCertificate(t, edge, "a.test", "b.test")
 	own := certificateFile(t, "client.test")
-	certs, err := edgetls.Load([]edgetls.File{edge}, own.Cert)
+	certs, err := edgetls.New(edgetls.Options{Files: []edgetls.File{edge}, ClientCAs: edgetls.ClientCAFile(own.Cert)})
 	if err != nil {
 		t.Fatal(err)
 	}

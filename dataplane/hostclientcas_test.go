@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
-	"os"
 	"sync/atomic"
 	"testing"
 
@@ -20,7 +19,7 @@ func TestACertificateHoldsOnlyForTheHostsOfItsCA(t *testing.T) {
 		Certificates: []routetable.CertificateFiles{{Cert: "c", Key: "k"}},
 		ClientCA:     eve.Cert, HostClientCAs: map[string]string{"ann.test": ann.Cert, "*.bob.test": bob.Cert},
 	}
-	certificates, err := edgetls.LoadFrom(os.ReadFile, []edgetls.File{certificateFile(t, "edge.test")}, secure.CAs(), nil)
+	certificates, err := edgetls.New(edgetls.Options{Files: []edgetls.File{certificateFile(t, "edge.test")}, ClientCAs: secure.CAs()})
 	if err != nil {
 		t.Fatal(err)
 	}

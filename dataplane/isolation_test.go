@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
 	"strings"
 	"testing"
 
@@ -244,7 +243,7 @@ routes:
 	g.Publish(table.Recompile(objects, crdt.Stamp{Version: 2}, "with owners"))
 	addresses := map[string]string{}
 	for _, l := range spec.Listeners {
-		certificates, err := edgetls.LoadFrom(os.ReadFile, []edgetls.File{edge}, l.TLS.CAs(), nil)
+		certificates, err := edgetls.New(edgetls.Options{Files: []edgetls.File{edge}, ClientCAs: l.TLS.CAs()})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,7 +18,7 @@ import (
 // Most of what an idle connection costs is the stack of its goroutine.
 func TestConnectionsThatAreIdleForLongHaveNoGoroutine(t *testing.T) {
 	up := startRecorder(t, nil)
-	certs, err := edgetls.Load([]edgetls.File{certificateFile(t, "a.test")}, "")
+	certs, err := edgetls.New(edgetls.Options{Files: []edgetls.File{certificateFile(t, "a.test")}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 
 func TestConnectionsServeOnlyTheHostsTheyWereOpenedFor(t *testing.T) {
 	t.Parallel()
-	certificates, err := edgetls.Load([]edgetls.File{certificateFile(t, "shop.test")}, "")
+	certificates, err := edgetls.New(edgetls.Options{Files: []edgetls.File{certificateFile(t, "shop.test")}})
 	if err != nil {
 		t.Fatal(err)
 	}

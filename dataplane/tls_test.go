@@ -55,7 +55,7 @@ func certificateFile(t *testing.T, name string) edgetls.File {
 
 func TestCertificatesFollowTheNameAndAreReplaced(t *testing.T) {
 	a, b := certificateFile(t, "a.test"), certificateFile(t, "b.test")
-	certs, err := edgetls.Load([]edgetls.File{a, b}, "")
+	certs, err := edgetls.New(edgetls.Options{Files: []edgetls.File{a, b}})
 	if err != nil {
 		t.Fatal(err)
 	}

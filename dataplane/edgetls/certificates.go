@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
 	"sync/atomic"
 	"time"
 
@@ -39,11 +38,11 @@ type ClientCAs interface {
 	For(serverName string) string
 }
 
-// sameCAs is a file with the CAs for all hosts; empty = none.
-type sameCAs string
+// ClientCAFile is a PEM file with the CAs for all hosts. If it is empty, no client certificate is requested.
+type ClientCAFile string
 
 // Files implements ClientCAs.
-func (file sameCAs) Files() []string {
+func (file ClientCAFile) Files() []string {
 	if file == "" {
 		return nil
 	}
@@ -51,7 +50,7 @@ func (file sameCAs) Files() []string {
 }
 
 // For implements ClientCAs.
-func (file sameCAs) For(string) string { return string(file) }
+func (file ClientCAFile) For(string) string { return string(file) }
 
 // ChallengeProtocol is the ALPN protocol of handshakes in which an ACME authority verifies who
 // has a name. No request follows.
@@ -61,32 +60,13 @@ const ChallengeProtocol = "acme-tls/1"
 type Certificates struct {
 	read      func(path string) ([]byte, error)
 	files     []File
-	hostFiles map[string][]File // see LoadForHosts
+	hostFiles map[string][]File // see Options.HostFiles
 	clientCAs ClientCAs
 	automatic Automatic // nil = there are only files
 	pairs     atomic.Pointer[nameIndex]
 	hostPairs atomic.Pointer[map[string][]*tls.Certificate] // by the keys of hostFiles
 	pools     atomic.Pointer[map[string]*x509.CertPool]     // by file
 	revoked   atomic.Pointer[map[string]*revocation.Lists]  // by file
-}
-
-// Load reads the files of pairs. Clients that ask for a name without a certificate get the first one. clientCA
-// is a PEM file of the CAs that verify client certificates; empty = no client certificates are
-// requested.
-func Load(pairs []File, clientCA string) (*Certificates, error) {
-	return LoadWith(pairs, clientCA, nil)
-}
-
-// LoadWith is Load for listeners that also serve automatic certificates. Those from files win
-// for their names. There may be no files.
-func LoadWith(pairs []File, clientCA string, automatic Automatic) (*Certificates, error) {
-	return LoadFrom(os.ReadFile, pairs, sameCAs(clientCA), automatic)
-}
-
-// LoadFrom is LoadWith for files that read returns, and CAs that may differ by host.
-func LoadFrom(read func(path string) ([]byte, error), pairs []File, clientCAs ClientCAs, automatic Automatic) (*Certificates, error) {
-	c := &Certificates{read: read, files: pairs, clientCAs: clientCAs, automatic: automatic}
-	return c, c.Reload()
 }
 
 // Reload reads the files again. After an error nothing has changed. Open connections are not
@@ -159,9 +139,11 @@ func (c *Certificates) Config() *tls.Config {
 		}
 		base.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			now := base.Clone()
-			now.GetConfigForClient, now.ClientCAs = nil, c.poolFor(hello.ServerName)
+			now.GetConfigForClient = nil
+			now.ClientCAs = c.poolFor(hello.ServerName)
 			if now.ClientCAs == nil {
-				now.ClientAuth = tls.NoClientCert // or the CAs of the system would do
+				// Without a pool, crypto/tls would accept the certificates of all CAs that the system trusts.
+				now.ClientAuth = tls.NoClientCert
 			}
 			return now, nil
 		}
@@ -172,16 +154,23 @@ func (c *Certificates) Config() *tls.Config {
 	return base
 }
 
+// configForClient is the type of tls.Config.GetConfigForClient.
+type configForClient = func(*tls.ClientHelloInfo) (*tls.Config, error)
+
 // answerChallenges returns settings for the handshakes of an ACME authority. Others get those
 // of next, which may be nil.
-func (c *Certificates) answerChallenges(next func(*tls.ClientHelloInfo) (*tls.Config, error)) func(*tls.ClientHelloInfo) (*tls.Config, error) {
+func (c *Certificates) answerChallenges(next configForClient) configForClient {
 	return func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == ChallengeProtocol {
 			answer := c.automatic.TLSChallenge(hello.Context(), hello.ServerName)
 			if answer == nil {
 				return nil, errors.New("no certificate has been ordered for this name")
 			}
-			return &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{ChallengeProtocol}, Certificates: []tls.Certificate{*answer}}, nil
+			return &tls.Config{
+				MinVersion:   tls.VersionTLS12,
+				NextProtos:   []string{ChallengeProtocol},
+				Certificates: []tls.Certificate{*answer},
+			}, nil
 		}
 		if next == nil {
 			return nil, nil // the settings of the listener

@@ -10,13 +10,6 @@ import (
 	"github.com/meshgw/meshgw/internal/files"
 )
 
-// LoadForHosts is LoadFrom with certificates that are bound to hosts. The keys of hostFiles are names or
-// patterns such as *.example.com, in lower case. A client gets a certificate of the narrowest key that covers
-// its server name, whatever names the certificate has. Other clients get a certificate from files.
-func LoadForHosts(read func(path string) ([]byte, error), pairs []File, hostFiles map[string][]File, clientCAs ClientCAs) (*Certificates, error) {
-	return LoadSharing(read, pairs, hostFiles, clientCAs, nil)
-}
-
 func (c *Certificates) readHostPairs() (map[string][]*tls.Certificate, error) {
 	byHost := map[string][]*tls.Certificate{}
 	byFile := map[File]*tls.Certificate{}

@@ -10,8 +10,9 @@ import (
 // nameIndex holds the certificates of files. It narrows down which of them may fit a name, because trying a certificate
 // takes several microseconds.
 type nameIndex struct {
-	all       []*tls.Certificate
-	positions map[string][]int // in all, by the indexKey of each name and address in the certificates
+	all []*tls.Certificate
+	// positions are indexes into all, by the indexKey of each name and address in the certificates.
+	positions map[string][]int
 }
 
 func indexNames(pairs []tls.Certificate) *nameIndex {

@@ -27,7 +27,8 @@ func (c *Certificates) await(ctx context.Context, serverName string) *tls.Certif
 func (c *Certificates) onDemand(hello *tls.ClientHelloInfo) *tls.Certificate {
 	found := c.await(hello.Context(), hello.ServerName)
 	if found != nil {
-		_ = hello.Conn.SetReadDeadline(time.Now().Add(restOfHandshake)) // on a closed connection the handshake fails anyway
+		// If the connection is closed, the handshake fails anyway.
+		_ = hello.Conn.SetReadDeadline(time.Now().Add(restOfHandshake))
 	}
 	return found
 }

@@ -19,16 +19,6 @@ func (c *Certificates) Certificate(name string) *tls.Certificate {
 	return c.automatic.Certificate(name)
 }
 
-// LoadSharing is like LoadForHosts, for a listener that also serves the certificates of another listener. Its own
-// certificates win for their names, and it may have none. shared may be nil.
-func LoadSharing(read func(path string) ([]byte, error), pairs []File, hostFiles map[string][]File, clientCAs ClientCAs, shared *Certificates) (*Certificates, error) {
-	c := &Certificates{read: read, files: pairs, hostFiles: hostFiles, clientCAs: clientCAs}
-	if shared != nil {
-		c.automatic = withoutChallenges{shared}
-	}
-	return c, c.Reload()
-}
-
 // withoutChallenges answers no ACME challenge. The handshake of a challenge verifies no client certificate, and a TCP
 // listener would forward the connection afterwards.
 type withoutChallenges struct{ *Certificates }

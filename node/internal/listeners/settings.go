@@ -209,7 +209,11 @@ func (l *FromSettings) loadTLS(
 	for i, f := range files {
 		pairs[i] = edgetls.File(f)
 	}
-	certificates, err := edgetls.LoadWith(pairs, clientCA, automatic)
+	certificates, err := edgetls.New(edgetls.Options{
+		Files:     pairs,
+		Automatic: automatic,
+		ClientCAs: edgetls.ClientCAFile(clientCA),
+	})
 	if err != nil {
 		return nil, nil, err
 	}

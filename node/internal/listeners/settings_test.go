@@ -111,7 +111,7 @@ func TestClientsAreVerifiedByTheCAThatHolds(t *testing.T) {
 	ca, later := filepath.Join(dir, "ca.pem"), time.Now().Add(time.Hour)
 	ours.save(t, ca)
 	server := savePair(t, ours.issue(t, "gw.test", later, x509.ExtKeyUsageServerAuth), filepath.Join(dir, "gw"))
-	certs, err := edgetls.Load([]edgetls.File{edgetls.File(server)}, ca)
+	certs, err := edgetls.New(edgetls.Options{Files: []edgetls.File{edgetls.File(server)}, ClientCAs: edgetls.ClientCAFile(ca)})
 	if err != nil {
 		t.Fatal(err)
 	}

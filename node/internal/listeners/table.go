@@ -279,7 +279,13 @@ func (l *FromTable) listenerTLS(spec *routetable.Listener) (*edgetls.Certificate
 			return nil, nil, errNoAutoCertificates
 		}
 	}
-	certificates, err := edgetls.LoadSharing(l.readFileOrSecret, pairs, byHost, spec.TLS.CAs(), shared)
+	certificates, err := edgetls.New(edgetls.Options{
+		Files:     pairs,
+		HostFiles: byHost,
+		Shared:    shared,
+		ClientCAs: spec.TLS.CAs(),
+		Read:      l.readFileOrSecret,
+	})
 	if err != nil {
 		return nil, nil, err
 	}

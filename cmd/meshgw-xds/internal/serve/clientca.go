@@ -16,7 +16,10 @@ import (
 
 // LoadTLS returns the TLS settings of the port for clients. If clientCA is set, clients must present a certificate.
 func LoadTLS(cert, key, clientCA string) (*edgetls.Certificates, *tls.Config, error) {
-	certificates, err := edgetls.Load([]edgetls.File{{Cert: cert, Key: key}}, clientCA)
+	certificates, err := edgetls.New(edgetls.Options{
+		Files:     []edgetls.File{{Cert: cert, Key: key}},
+		ClientCAs: edgetls.ClientCAFile(clientCA),
+	})
 	if err != nil {
 		return nil, nil, err
 	}
