@@ -3,5 +3,5 @@
 // connection, and how many file descriptors are free.
 //
 // On systems other than Linux, the package uses ordinary system calls, and reports some of these values
-// as unknown.
+// as unknown. DESIGN.md explains how the data plane tunes its sockets.
 package socket

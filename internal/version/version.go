@@ -8,7 +8,7 @@ import (
 )
 
 // Number is the semantic version of this source tree. It ends in -dev between releases.
-// CONTRIBUTING.md describes how a release changes it.
+// RELEASING.md describes how a release changes it.
 const Number = "0.7.0-dev"
 
 // commit is set by the linker in builds that the Makefile starts, because Go records the
