@@ -1,4 +1,5 @@
 GO_TOOL := go tool -modfile=$(CURDIR)/tools.mod
+GOLINES := $(GO_TOOL) golangci-lint fmt --config .golangci-golines.yml
 # gotestsum names the tests that failed at the end. Tests wait more than they compute, so more of them run at once than
 # there are cores. make lint runs go vet, which would otherwise analyse all dependencies again for each set of build flags.
 GO_TEST := $(GO_TOOL) gotestsum --hide-summary skipped -- -vet=off -p 4 -parallel 8 -timeout 30m
@@ -49,13 +50,15 @@ build: ## bin/: all five programs, and the stock serf command
 
 .PHONY: fmt
 fmt: ## rewrite into house style
+	$(GOLINES)
 	$(GO_TOOL) golangci-lint fmt
 	for m in . $(MODULES); do go -C $$m mod tidy || exit; done
 
 .PHONY: lint
-lint: ## golangci-lint, with the import rules, our two rules of style, and actionlint; changes nothing
+lint: ## golangci-lint, with the import rules and golines, our two rules of style, and actionlint; changes nothing
 	go -C scripts build -o ../bin/plaingo ./plaingo
 	bin/plaingo
+	$(GOLINES) --diff
 	for m in . $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --allow-serial-runners --build-tags kubernetes,sso,llm) || exit; done
 	for m in . $(MODULES); do go -C $$m mod tidy -diff || exit; done
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes=
