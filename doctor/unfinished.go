@@ -20,8 +20,8 @@ type Unfinished struct {
 	Unsaved      *Unsaved    `json:"unsaved,omitempty"`     // nil if everything is on disk
 	Unread       []string    `json:"unread,omitempty"`      // errors of the last reload
 	RestartFor   []string    `json:"restart_for,omitempty"` // keys of settings whose new values wait for a restart
-	// Restart is the command that restarts the node, or "kill PID" if it can only be ended. It is empty if systemd runs
-	// the node.
+	// Restart is the command that restarts the node, or "kill PID" if it can only be ended. It is set only together
+	// with RestartFor. If it is empty, the doctor suggests "systemctl restart meshgw".
 	Restart      string         `json:"restart,omitempty"`
 	BadSettings  []string       `json:"bad_settings,omitempty"`  // why the node could not start again, as of the last reload
 	ManyKeys     time.Time      `json:"many_keys,omitzero"`      // since when the node has had more than one gossip key

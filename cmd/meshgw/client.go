@@ -49,7 +49,7 @@ func (t *clientFlags) client() (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The transport uses no proxy, because nodes reject proxied calls.
+	// The transport uses no proxy, because nodes reject a call without a token that has passed through one.
 	var transport http.RoundTripper = &http.Transport{TLSClientConfig: config, ExpectContinueTimeout: time.Second}
 	if isTerminal(os.Stderr) {
 		transport = waitingNote{next: transport, out: os.Stderr}

@@ -11,8 +11,8 @@ import (
 // An Interface is a network interface that is up.
 type Interface struct {
 	Name string
-	// Bridge means that the interface most likely serves containers or virtual machines. Such an interface exists on
-	// every machine, often with the same address.
+	// Bridge marks a bridge without a network card, which most likely serves containers or virtual machines. Such an
+	// interface exists on every machine, often with the same address.
 	Bridge             bool
 	Default4, Default6 bool         // the interface has the default route of IPv4 or IPv6
 	Addrs              []netip.Addr // most suitable first
@@ -102,8 +102,8 @@ func (n Interface) rank(ip netip.Addr) int {
 	return rank
 }
 
-// SourceOf returns the address from which this machine would send to ip; invalid if it has
-// no route. No packet is sent.
+// SourceOf returns the address from which this machine would send to ip. The result is invalid if there is no route
+// to ip. No packet is sent.
 func SourceOf(ip netip.Addr) netip.Addr {
 	c, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip, 7946)))
 	if err != nil {

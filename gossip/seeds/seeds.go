@@ -120,7 +120,7 @@ func (o *OwnAddrs) Add(addr string) {
 	o.seenAt[addr] = time.Now()
 }
 
-// Contains reports whether addr has led to this node a moment ago.
+// Contains reports whether addr was added within the last ownAddrExpiry.
 func (o *OwnAddrs) Contains(addr string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -117,7 +117,7 @@ func (l lookup) resolve(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 			if l.entry != nil && l.entry.policy.ReplacesError(l.now) {
 				return l.serve(x, stale)
 			}
-			// In a queue, each request would wait for the failures of all earlier requests.
+			// Stop waiting. In a queue, each request would wait for the failures of all earlier requests.
 			waits = maxWaits
 		}
 	}

@@ -118,7 +118,7 @@ func (s *store) peek(k key) *resource {
 // change is what a fetch has learned about a key.
 type change struct {
 	place
-	since    uint64 // what find returned before the fetch began
+	since    uint64 // the count of removals that find returned before the fetch began
 	add      *entry // may be nil
 	outdated *entry // may be nil
 

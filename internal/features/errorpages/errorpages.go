@@ -68,7 +68,7 @@ func (p *pages) Response(x *exchange.Exchange) *filter.Response {
 		return nil
 	}
 	r.Fields = message.Append(r.Fields, "cache-control", []byte("no-store"))
-	// Clients need these to try again.
+	// Clients need these headers to try again.
 	r.Fields = appendNamed(r.Fields, original.Fields, "www-authenticate", "retry-after", "allow")
 	x.Attempt.Body.Whole() // if the body has arrived, its connection can be reused
 	return r

@@ -208,7 +208,7 @@ func (m *method) isValid(x *exchange.Exchange, s *openedSession, now time.Time) 
 // sessionCookie returns the headers that give the client a session.
 func (m *method) sessionCookie(x *exchange.Exchange, s *session) ([]message.Field, error) {
 	sealed := m.seal(s, "session", m.scope, string(m.site(x)))
-	// The browser would be redirected forever.
+	// With a cookie that cannot be opened, the browser would be redirected forever.
 	if m.open(sealed, new(session), "session", m.scope, string(m.site(x))) != nil {
 		return nil, fmt.Errorf(
 			"the claims of the login have more than %d bytes: have the provider send fewer groups or roles",

@@ -67,8 +67,8 @@ func (r *records) find(upstream string) (found record) {
 	return found
 }
 
-// write changes a record. Its ID is the floor of its version, so a late change to an earlier stop loses. Put would
-// choose a version above those of all upstreams.
+// write changes a record. The new version is greater than the record's ID, so a late change to an earlier stop loses
+// against a later stop. write does not use Put, which would choose a version above those of all upstreams.
 func (r *records) write(upstream string, to record) {
 	if value, err := json.Marshal(to); err == nil {
 		change := crdt.Entry{Key: upstream, Version: max(to.ID, r.Version(upstream)) + 1, Value: value}

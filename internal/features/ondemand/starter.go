@@ -22,7 +22,7 @@ const (
 	// callTimeout bounds a call of the start or stop URL, which may answer only when its work is done.
 	callTimeout = time.Minute
 
-	// With askInterval these two are how long it takes until the next node calls, if the first has gone silent: 4 s at most.
+	// If the calling node goes silent, the next node calls after askInterval and these two timeouts, or within 4 s.
 	askTimeout     = 1750 * time.Millisecond // the wait for another node's answer
 	recheckTimeout = time.Second             // the wait for the nodes that the asking node could not reach
 

@@ -51,7 +51,7 @@ func (v version) isSettled(now time.Time) bool {
 // file is one version of a regular file in a directory. It is immutable, except for whole.
 type file struct {
 	version
-	name         string // in the directory
+	name         string // the name within the directory
 	path         string // see directory.pathOf
 	etag         []byte
 	lastModified []byte

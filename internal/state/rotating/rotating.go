@@ -67,7 +67,7 @@ type Keys struct {
 // keySet is immutable.
 type keySet struct {
 	keys     []key         // the oldest first
-	revision uint64        // of the set
+	revision uint64        // grows by one with each new set
 	replaced chan struct{} // closed when there is a newer set
 }
 

@@ -60,8 +60,7 @@ func (s *syntax) usual() *Error {
 			return &Error{n, 1, "expected spaces, got a tab: YAML is indented with spaces"}
 		case template.MatchString(s.line(n)), n == s.at.Line && template.MatchString(line):
 			return &Error{n, 1, "expected YAML, got a template: render it first, as helm template does"}
-			// Further down in YAML such a line may be part of a text.
-		case (isJSON || !begun) && isComment:
+		case (isJSON || !begun) && isComment: // further down in YAML, such a line may be part of a text
 			return &Error{n, 1, "expected a key, got a comment: comments begin with #"}
 		case n >= s.at.Line-1 && keyWithoutSpace.MatchString(line) && strings.Contains(s.Message, "mapping values"):
 			return &Error{n, 1, "expected a space after the colon of the key"}

@@ -32,7 +32,7 @@ const workTime = 5 * time.Millisecond
 type endpoint struct {
 	name, region, address string
 	server                *http.Server // nil while it is dead
-	isBroken              atomic.Bool  // it answers 500, except to health checks
+	isBroken              atomic.Bool  // the endpoint answers 500, except to health checks
 }
 
 // startEndpoints starts two endpoints for each region.

@@ -36,7 +36,7 @@ type mesh struct {
 	nodes   []*node
 }
 
-// prepare makes the files that all nodes need, with the commands that users have.
+// prepare creates the files that all nodes need. It runs the same commands as a user would.
 func (m *mesh) prepare(routes []byte) error {
 	if err := os.WriteFile(filepath.Join(m.dir, routesName), routes, 0o600); err != nil {
 		return fmt.Errorf("write route file: %w", err)

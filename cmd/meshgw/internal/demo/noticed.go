@@ -40,7 +40,7 @@ func judge(status int, killed bool) outcome {
 type noticed struct {
 	requests, limited, cut, errored, failed int
 
-	slowest time.Duration // the time of the slowest response
+	slowest time.Duration // how long the slowest response took
 	late    time.Duration // the longest delay of this process, which shows how busy the machine is
 	reason  string        // the reason for the last failure
 }
