@@ -271,13 +271,8 @@ func (r Survey) openRPCNotes() []api.Finding {
 	if len(open) == 0 {
 		return nil
 	}
-	return []api.Finding{
-		{
-			What:  "Serf RPC has no auth key: every local user can read and change the gossip keys; to prevent this, set --rpc-auth",
-			Nodes: open,
-			Next:  helpAgent,
-		},
-	}
+	const what = "Serf RPC has no auth key: every local user can read and change the gossip keys; to prevent this, set --rpc-auth"
+	return []api.Finding{{What: what, Nodes: open, Next: helpAgent}}
 }
 
 // overusedKeys returns a finding for each primary key that has encrypted too many packets.

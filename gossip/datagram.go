@@ -16,10 +16,8 @@ func (c *calls) sendDatagram(member, service string, data []byte) {
 		c.stats.datagramsUnsent.Add(1)
 		return
 	}
-	c.members.sendPacket(
-		memberlist.Address{Addr: addr, Name: member},
-		wire.Message{Service: service, Data: data}.Encode(),
-	)
+	packet := wire.Message{Service: service, Data: data}.Encode()
+	c.members.sendPacket(memberlist.Address{Addr: addr, Name: member}, packet)
 }
 
 // handleDatagram passes a datagram to its service.

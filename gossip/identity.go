@@ -20,11 +20,8 @@ func (n *localNode) identity() wire.Identity {
 // identify asks the process at addr for its identity. from is this node's address if it
 // searches for a missing member there, else "".
 func (j *joiner) identify(ctx context.Context, addr, from string) (wire.IdentityAnswer, error) {
-	answer, err := j.callIdentity(
-		ctx,
-		addr,
-		wire.IdentityRequest{Identity: j.identity(), SearchesFrom: from, Advertised: j.Addr()},
-	)
+	request := wire.IdentityRequest{Identity: j.identity(), SearchesFrom: from, Advertised: j.Addr()}
+	answer, err := j.callIdentity(ctx, addr, request)
 	if err == nil && answer.RunID != j.runID {
 		j.address.recordReachability(answer)
 	}

@@ -66,14 +66,8 @@ func printEndpointSets(w io.Writer, sets []api.EndpointSet) error {
 	t := newTable(w)
 	printf(t, "NAME\tREGION\tWRITTEN BY\tADDRESSES\n")
 	for _, s := range sets {
-		printf(
-			t,
-			"%s\t%s\t%s\t%s\n",
-			s.Name,
-			orDash(s.Region),
-			orDash(s.Source),
-			orDash(strings.Join(s.Addresses, " ")),
-		)
+		addresses := strings.Join(s.Addresses, " ")
+		printf(t, "%s\t%s\t%s\t%s\n", s.Name, orDash(s.Region), orDash(s.Source), orDash(addresses))
 	}
 	return t.Flush()
 }

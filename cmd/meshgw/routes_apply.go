@@ -140,17 +140,14 @@ func takeBackCommand(
 		if err != nil {
 			return err
 		}
-		return c.run(
-			cmd,
-			client,
-			func(ctx context.Context, client *api.Client, o api.ApplyOptions, warn io.Writer) (api.Applied, error) {
-				applied, err := do(client, ctx, args[0], o)
-				for _, w := range applied.Warnings {
-					printf(warn, "warning: %s\n", w.Detail)
-				}
-				return applied, err
-			},
-		)
+		send := func(ctx context.Context, client *api.Client, o api.ApplyOptions, warn io.Writer) (api.Applied, error) {
+			applied, err := do(client, ctx, args[0], o)
+			for _, w := range applied.Warnings {
+				printf(warn, "warning: %s\n", w.Detail)
+			}
+			return applied, err
+		}
+		return c.run(cmd, client, send)
 	}
 	return cmd
 }

@@ -123,13 +123,8 @@ func printStatus(w io.Writer, s api.Status, m api.Mesh) error {
 	printf(t, "listen\t%s\n", listenersText(s.Listen))
 	printf(t, "routes\tversion %d %s, %s overwritten, %s not served\n", s.Routes.Version, short(s.Routes.Digest),
 		count(s.Routes.Conflicts, "edit"), count(len(s.Routes.Pending), "object"))
-	printf(
-		t,
-		"load\tCPU %.0f %%, %d requests in flight, %.0f requests/s\n",
-		100*s.Load.CPU,
-		s.Load.Inflight,
-		s.Load.RPS,
-	)
+	printf(t, "load\tCPU %.0f %%, %d requests in flight, %.0f requests/s\n",
+		100*s.Load.CPU, s.Load.Inflight, s.Load.RPS)
 	if s.Routes.Trial != nil {
 		printf(t, "trial\t%s\n", trialText(s.Routes.Trial))
 	}

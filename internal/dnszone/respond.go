@@ -73,9 +73,8 @@ func parse(message []byte) (query *dns.Msg, rcode int) {
 	_ = header.Unpack(message[:headerSize]) // a header without records is always accepted
 	count := func(section int) uint16 { return binary.BigEndian.Uint16(message[4+2*section:]) }
 	// An IXFR query has an SOA record, and any query may have OPT and TSIG records. More records are not decoded.
-	isOneQuestion := count(0) == 1 && count(1) == 0
-	hasFewRecords := count(2) <= 1 && count(3) <= 2
-	if !isOneQuestion || !hasFewRecords || !startsWithPlainName(message[headerSize:]) {
+	hasFewRecords := count(1) == 0 && count(2) <= 1 && count(3) <= 2
+	if count(0) != 1 || !hasFewRecords || !startsWithPlainName(message[headerSize:]) {
 		return header, dns.RcodeFormatError
 	}
 	// Unpack tolerates a message that ends early, so the sections are compared with their counts.

@@ -44,10 +44,8 @@ func (n *Node) serveOrder(message []byte) ([]byte, error) {
 	case stepFinish:
 		n.log.Info().Str("by", coordinator).Msg("replaced the gossip key and the mesh CA")
 	}
-	confirmation, err := n.identity.sign(
-		forReceipt,
-		receipt{Attempt: o.Attempt, Step: o.Step, Generation: n.state.Load().Generation},
-	)
+	done := receipt{Attempt: o.Attempt, Step: o.Step, Generation: n.state.Load().Generation}
+	confirmation, err := n.identity.sign(forReceipt, done)
 	if err != nil {
 		return nil, err
 	}

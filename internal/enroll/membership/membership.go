@@ -32,10 +32,8 @@ type Record struct {
 // Remembers reports whether a record keeps the setting with this flag. It keeps who the node is and where its
 // peers reach it. It keeps no setting that widens trust, so that deleting such a setting takes effect.
 func Remembers(flag string) bool {
-	return slices.Contains(
-		[]string{"node", "region", "zone", "advertise", "bind", "mesh", "profile", "mesh-cert-lifetime"},
-		flag,
-	)
+	remembered := []string{"node", "region", "zone", "advertise", "bind", "mesh", "profile", "mesh-cert-lifetime"}
+	return slices.Contains(remembered, flag)
 }
 
 // Encode returns the content of File.
@@ -82,7 +80,8 @@ func KnowsPeers(dir, node string) bool {
 	type peer struct{ Name string }
 	var peers []peer
 	data, err := os.ReadFile(filepath.Join(dir, "peers.json"))
-	return err == nil && json.Unmarshal(data, &peers) == nil && slices.ContainsFunc(peers, func(p peer) bool {
-		return p.Name != node
-	})
+	if err != nil || json.Unmarshal(data, &peers) != nil {
+		return false
+	}
+	return slices.ContainsFunc(peers, func(p peer) bool { return p.Name != node })
 }

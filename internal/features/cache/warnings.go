@@ -60,7 +60,8 @@ func mayServe(m *routetable.Match, path []byte, isPrefix bool) bool {
 		pattern := match.ValueRegex(m.PathRegex, false)
 		literal, _ := pattern.LiteralPrefix()
 		if isPrefix {
-			return strings.HasPrefix(given, literal) || strings.HasPrefix(literal, given) ||
+			return strings.HasPrefix(given, literal) ||
+				strings.HasPrefix(literal, given) ||
 				strings.HasPrefix(string(path), literal)
 		}
 		return pattern.Match(path) || pattern.MatchString(given)

@@ -58,9 +58,8 @@ func (f *feature) newIntrospector(rule *routetable.Rule, spec *routetable.Intros
 	if spec.Cache != nil {
 		in.keepFor = time.Duration(*spec.Cache)
 	}
-	in.scope = sha256.Sum256(
-		fmt.Appendf(nil, "%q %q %q %q %d", in.source, spec.URL, spec.ClientID, spec.ClientSecret, in.keepFor),
-	)
+	scope := fmt.Appendf(nil, "%q %q %q %q %d", in.source, spec.URL, spec.ClientID, spec.ClientSecret, in.keepFor)
+	in.scope = sha256.Sum256(scope)
 	return in
 }
 

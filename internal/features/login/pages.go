@@ -32,11 +32,8 @@ const pageLayout = `<!doctype html>
 // page returns a response with HTML that other sites cannot show in a frame. title is text, and content is HTML.
 func page(status int, fields []message.Field, title, content string) *filter.Response {
 	fields = message.Append(fields, "content-type", []byte("text/html; charset=utf-8"))
-	fields = message.Append(
-		fields,
-		"content-security-policy",
-		[]byte("default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"),
-	)
+	const securityPolicy = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"
+	fields = message.Append(fields, "content-security-policy", []byte(securityPolicy))
 	return &filter.Response{
 		Status: status,
 		Fields: fields,
@@ -83,12 +80,8 @@ func (f *feature) errorBody(x *exchange.Exchange) *filter.Response {
 	if e.StatusCode() == http.StatusForbidden {
 		content += link(ownPath(x, logoutPath), "Log out, to use another account")
 	}
-	return page(
-		e.StatusCode(),
-		nil,
-		title,
-		content+"<p><small>Request ID: "+html.EscapeString(string(x.RequestID))+"</small></p>\n",
-	)
+	content += "<p><small>Request ID: " + html.EscapeString(string(x.RequestID)) + "</small></p>\n"
+	return page(e.StatusCode(), nil, title, content)
 }
 
 // usesOwnPage reports whether one of the route's error_pages answers an error. A page of HTML does not replace the 401

@@ -72,10 +72,8 @@ func (s *Starter) holdEverywhere(ctx context.Context, upstream string, idle time
 	// The clock keeps IDs growing even if the records were lost.
 	now := uint64(max(0, time.Now().UnixMilli()))
 	id = max(now, s.holds.of(upstream).id+1, s.records.find(upstream).ID+1)
-	all, complete := s.askUse(
-		ctx,
-		useQuestion{Upstream: upstream, IdleMS: idle.Milliseconds(), Stop: id, By: s.cfg.Self},
-	)
+	q := useQuestion{Upstream: upstream, IdleMS: idle.Milliseconds(), Stop: id, By: s.cfg.Self}
+	all, complete := s.askUse(ctx, q)
 	ok = complete && ctx.Err() == nil && !slices.ContainsFunc(all, func(u use) bool { return !u.Rests })
 	s.updateStop(upstream, func(st *stop) { ok = ok && !st.isWanted })
 	return id, ok

@@ -86,10 +86,8 @@ func checkImmutable(roots files.Dirs, route *routetable.Route, report func(field
 		_, err := root.Stat("." + immutable)
 		switch {
 		case isAbsent(err):
-			report(
-				field,
-				fmt.Errorf("matches no file, because %s does not exist%s", name, prefixHint(route, immutable)),
-			)
+			hint := prefixHint(route, immutable)
+			report(field, fmt.Errorf("matches no file, because %s does not exist%s", name, hint))
 		case isRefusedLink(err):
 			const format = "matches no file, because %s is not served: %w; give this path a route of its own"
 			report(field, fmt.Errorf(format, name, errLink))

@@ -41,8 +41,7 @@ func StoredFields(fields []message.Field, received time.Time) []message.Field {
 func isEndToEnd(f *message.Field) bool {
 	switch f.ID {
 	case message.HopByHop, message.Internal, message.Connection, message.ContentLength,
-		message.TransferEncoding, message.Upgrade,
-		message.Trailer, message.TE, message.RequestID:
+		message.TransferEncoding, message.Upgrade, message.Trailer, message.TE, message.RequestID:
 		return false
 	}
 	return !isOneOf(f, "proxy-authentication-info")

@@ -83,8 +83,10 @@ func Evaluate(status int, fields []message.Field, s Settings, requested, receive
 			p.onError = s.StaleOnError
 		}
 	}
-	return p, has(fields, "etag", "last-modified") || p.Use(&Request{}, received) != Validate ||
+	isUseful := has(fields, "etag", "last-modified") ||
+		p.Use(&Request{}, received) != Validate ||
 		p.ReplacesError(received)
+	return p, isUseful
 }
 
 // audience is stricter than RFC 9111 in three ways:

@@ -63,7 +63,8 @@ func ParseRequest(fields []message.Field, s Settings) (r Request) {
 // so a client could store a response under the key of a request that the upstream has never seen.
 func removesHeaders(connection []byte) bool {
 	for option := range message.ListMembers(connection) {
-		if !message.EqualFold(option, "keep-alive") && !message.EqualFold(option, "close") &&
+		if !message.EqualFold(option, "keep-alive") &&
+			!message.EqualFold(option, "close") &&
 			!message.EqualFold(option, "te") {
 			return true
 		}

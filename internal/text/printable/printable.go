@@ -59,11 +59,11 @@ func isUnsafe(r rune) bool {
 	if r < 0x7f {
 		return r < ' '
 	}
-	return r != emojiStyle && !unicode.Is(unicode.Prepended_Concatenation_Mark, r) && // these are visible
-		unicode.In(
-			r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Other_Default_Ignorable_Code_Point,
-			unicode.Variation_Selector,
-		)
+	if r == emojiStyle || unicode.Is(unicode.Prepended_Concatenation_Mark, r) {
+		return false // these characters are visible
+	}
+	return unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp,
+		unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector)
 }
 
 // Pictured replaces each unsafe character by one visible character, so that columns do not

@@ -59,11 +59,8 @@ func Decode(data []byte) ([]byte, error) {
 		data = bytes.ReplaceAll(data, joined, []byte("\n"))
 	}
 	if i := bytes.IndexByte(data, 0); i >= 0 {
-		return nil, errorAt(
-			data,
-			i,
-			"the text contains a zero byte (U+0000), as if part of the file were UTF-16"+saveAgain,
-		)
+		const message = "the text contains a zero byte (U+0000), as if part of the file were UTF-16"
+		return nil, errorAt(data, i, message+saveAgain)
 	}
 	return data, nil
 }
@@ -91,11 +88,8 @@ func DecodeUTF8(data []byte) ([]byte, error) {
 	for rest := text; !utf8.Valid(rest); {
 		r, size := utf8.DecodeRune(rest)
 		if r == utf8.RuneError && size == 1 {
-			return nil, errorAt(
-				text,
-				len(text)-len(rest),
-				fmt.Sprintf("expected UTF-8, got the byte %#x%s", rest[0], saveAgain),
-			)
+			message := fmt.Sprintf("expected UTF-8, got the byte %#x%s", rest[0], saveAgain)
+			return nil, errorAt(text, len(text)-len(rest), message)
 		}
 		rest = rest[size:]
 	}

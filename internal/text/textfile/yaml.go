@@ -22,11 +22,8 @@ func DecodeYAML(data []byte) ([]byte, error) {
 		text = cleanSpaces(text)
 	}
 	if webPage.Match(text) {
-		return nil, errorAt(
-			text,
-			0,
-			"expected YAML or JSON, got a web page: download the file itself, which sites often call raw",
-		)
+		const message = "expected YAML or JSON, got a web page: download the file itself, which sites often call raw"
+		return nil, errorAt(text, 0, message)
 	}
 	return text, nil
 }

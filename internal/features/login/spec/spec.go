@@ -352,7 +352,6 @@ func isURL(text string) bool {
 func isClaimName(name string) bool { return isText(name) && !strings.ContainsAny(name, ` "{}\`) }
 
 func isText(text string) bool {
-	return text != "" && len(text) <= maxText && !strings.ContainsFunc(text, func(r rune) bool {
-		return r < ' ' || r > '~'
-	})
+	isUnprintable := func(r rune) bool { return r < ' ' || r > '~' }
+	return text != "" && len(text) <= maxText && !strings.ContainsFunc(text, isUnprintable)
 }
