@@ -205,12 +205,11 @@ func (c *clientConn) closeIfIdle() bool {
 // something to wait for.
 func (c *clientConn) leave(now time.Time, unused bool) (closed, busy bool) {
 	since := c.waitingSince.Load()
+	age := now.Sub(timeOf(since))
+	hasJustConnected := since != 0 && age < firstRequest
 	if h := c.h2.Load(); h != nil {
 		h.conn.Leave()
-	} else if age := now.Sub(timeOf(since)); since != 0 &&
-		c.state.Load() > 0 &&
-		!unused &&
-		age < firstRequest {
+	} else if hasJustConnected && !unused && c.state.Load() > 0 {
 		return false, age < doorClosed
 	} else if w := c.webSocket.Load(); w == nil {
 		c.closeIfIdle()

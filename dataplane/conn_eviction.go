@@ -172,8 +172,8 @@ func (e *evictor) slowIfSince(now time.Time) time.Time {
 	return then.Add(-e.pauses.Excused(then))
 }
 
-// longestIn returns up to n of conns that have been in some state since then or longer, the longest
-// first. since returns when a connection entered that state, as a moment; 0 if it is not in it.
+// longestIn returns up to n of the connections that entered some state no later than then, the earliest first. since
+// returns the moment at which a connection entered that state, or zero if it is in another state.
 func longestIn(n int, conns []trackedConn, then time.Time, since func(trackedConn) int64) []trackedConn {
 	type aged struct {
 		conn  trackedConn

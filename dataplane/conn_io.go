@@ -81,7 +81,8 @@ func (c *servedConn) retryAfterPause(err error) bool {
 		return false
 	}
 	now := time.Now()
-	paused := c.server.pauses.Excused(timeOf(max(since, c.excusedUntil)))
+	unexcusedSince := timeOf(max(since, c.excusedUntil))
+	paused := c.server.pauses.Excused(unexcusedSince)
 	c.excusedUntil = moment(now)
 	if paused == 0 {
 		return false

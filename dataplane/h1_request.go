@@ -120,10 +120,9 @@ func (f *downstreamH1) checkFraming() *problem.Error {
 	case errors.Is(err, message.ErrTransferCoding):
 		return problem.Invalid(501, "The transfer coding is not supported: use chunked.")
 	case err != nil:
-		return problem.Invalid(
-			400,
-			"The length of the request body is ambiguous: send either Content-Length or Transfer-Encoding, once.",
-		)
+		const detail = "The length of the request body is ambiguous: " +
+			"send either Content-Length or Transfer-Encoding, once."
+		return problem.Invalid(400, detail)
 	}
 	return nil
 }

@@ -150,7 +150,7 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 	return s
 }
 
-// initSteps makes the parts that have a step of a request each.
+// initSteps creates the components that handle the steps of a request.
 func (s *Server) initSteps() {
 	s.via = []byte("meshgw-" + headers.SanitizeToken(s.cfg.Node))
 	s.load.Metrics = s.requestMetrics

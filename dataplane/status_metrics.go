@@ -26,11 +26,13 @@ func (s *Server) registerStatus(reg prometheus.Registerer) {
 	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "meshgw_inflight_requests",
 		Help: "Requests in flight.",
-	}, func() float64 { return float64(s.load.Inflight.Load()) }), &collector{server: s}, &limitCollector{server: s})
+	}, func() float64 { return float64(s.load.Inflight.Load()) }))
+	reg.MustRegister(&collector{server: s}, &limitCollector{server: s})
 	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "meshgw_memory_budget_bytes",
 		Help: "Size of the memory budget for connections and requests.",
-	}, func() float64 { return float64(s.load.Memory.Limit()) }), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	}, func() float64 { return float64(s.load.Memory.Limit()) }))
+	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "meshgw_memory_budget_used_bytes",
 		Help: "Bytes of the memory budget that are in use: " +
 			"what connections and requests have reserved, plus the measured memory beyond that.",
@@ -57,9 +59,7 @@ func (c *collector) descriptions() (pending, limit, endpoints, open, away, tcp *
 		describe(
 			"failover_ratio",
 			"Share of this node's requests that goes to another region, 0 to 1.",
-			"upstream",
-			"from",
-			"to",
+			"upstream", "from", "to",
 		),
 		describe(
 			"tcp_connections",

@@ -229,10 +229,9 @@ func (an *Authentication) checkToken(x *exchange.Exchange, m *live.AuthMethod, l
 	case errors.Is(err, auth.ErrNoExpiry):
 		return invalidCredentials(x, "The token has no expiration time. The claim exp is required.")
 	case errors.Is(err, auth.ErrTokenType):
-		return invalidCredentials(
-			x,
-			"The type of the token (typ) is not JWT or at+jwt, and the route does not list it in additional_types.",
-		)
+		const detail = "The type of the token (typ) is not JWT or at+jwt, " +
+			"and the route does not list it in additional_types."
+		return invalidCredentials(x, detail)
 	case errors.Is(err, auth.ErrIssuer), errors.Is(err, auth.ErrAudience):
 		return invalidCredentials(x, "The issuer or audience of the token does not match this route.")
 	}

@@ -8,10 +8,12 @@ import (
 // Options say where the certificates of a listener come from. At least one of Files, HostFiles, Automatic and Shared
 // must be set.
 type Options struct {
-	// Files are served for the names in their certificates. A client that asks for another name gets the first one.
+	// Files are served for the names in their certificates. The first one is also served for the names that no source
+	// has a certificate for.
 	Files []File
 	// HostFiles are bound to hosts, whatever names their certificates have. The keys are names or patterns such as
-	// *.example.com, in lower case. A client gets a certificate of the narrowest key that covers its server name.
+	// *.example.com, in lower case. A client gets a certificate of the narrowest key that covers its server name, even
+	// if Files has one for that name.
 	HostFiles map[string][]File
 	// Automatic has certificates for the names that no file has.
 	Automatic Automatic

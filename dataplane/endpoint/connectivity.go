@@ -116,15 +116,16 @@ func (e *Endpoint) LogConnectivity(now time.Time, upstream string) {
 		level = zerolog.InfoLevel
 		event = "address left out, since others of the name can be reached"
 	}
+	logReason := func(line *zerolog.Event) {
+		if f != nil {
+			line.Str("reason", f.reason)
+		}
+	}
 	e.node.Log.WithLevel(level).
 		Str("upstream", upstream).
 		Str("endpoint", e.Address.URL).
 		Func(e.logAddress).
-		Func(func(line *zerolog.Event) {
-			if f != nil {
-				line.Str("reason", f.reason)
-			}
-		}).
+		Func(logReason).
 		Msg(event)
 }
 

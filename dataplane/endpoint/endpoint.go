@@ -221,8 +221,8 @@ func (e *Endpoint) At(p Place) *Endpoint {
 // about three times as many ports for connections to it.
 const maxStreams = 8192
 
-// MaxStreams returns how many streams an endpoint may have besides the connections for requests. A
-// limit in the route file is for both together.
+// MaxStreams returns how many streams an endpoint may have besides the connections for requests. It returns zero if
+// the upstream sets max_connections, because that limit counts requests and streams together.
 func MaxStreams(service *routetable.Service) int {
 	if service.Spec.MaxConnections > 0 {
 		return 0

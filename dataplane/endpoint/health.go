@@ -121,7 +121,8 @@ func (h *health) keepFailure(
 	reports failover.EndpointReports,
 	d failover.Decision,
 ) failover.Decision {
-	if h.wasFailing { // the last evaluation may be long ago if the process was paused
+	// A failure counts as lasting until now, because a pause of the process may have delayed this evaluation.
+	if h.wasFailing {
 		h.failedAt = now
 	}
 	h.wasFailing = d.Checks

@@ -32,9 +32,8 @@ func (fw *Forwarder) responseOutcome(x *exchange.Exchange) failover.Kind {
 // isServerError reports whether an endpoint has answered with status 500, or with a gRPC status of the same meaning.
 func isServerError(x *exchange.Exchange) bool {
 	status := x.Result.GRPCStatus
-	return x.Attempt.Endpoint.Gateway == "" &&
-		(x.Attempt.Response.Status == 500 ||
-			(x.GRPC && (status == grpc.Internal || status == grpc.Unknown || status == grpc.DataLoss)))
+	isGRPCError := x.GRPC && (status == grpc.Internal || status == grpc.Unknown || status == grpc.DataLoss)
+	return x.Attempt.Endpoint.Gateway == "" && (x.Attempt.Response.Status == 500 || isGRPCError)
 }
 
 // isBusy reports whether an endpoint has answered with status 503 and Retry-After.

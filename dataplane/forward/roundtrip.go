@@ -29,7 +29,7 @@ type upstreamExchange interface {
 	// setReadTimeout sets how long readHead may take. While x.Body is sent, it has a timeout of its own.
 	setReadTimeout(from time.Time, timeout time.Duration) error
 
-	// readHead reads the next head into x.Attempt.Response: those of interim responses, then the final one.
+	// readHead reads the next response head into x.Attempt.Response. Interim responses may precede the final one.
 	readHead() error
 
 	// hasEnded reports whether the whole response has arrived with its head.

@@ -117,7 +117,7 @@ func (p *Planner) checkEndpoint(
 	reason failover.ProbeReason,
 ) {
 	e.Reconnect(now)
-	if u.OnDemand == nil { // else it may just be stopped
+	if u.OnDemand == nil { // an upstream that starts on demand may just be stopped
 		e.LogConnectivity(now, u.label())
 	}
 	if e.Sharing == 0 {

@@ -15,7 +15,7 @@ type Limit struct {
 	Name       string
 	Quotas     []*quota.Limit // one for the rate, one for the concurrency, or either
 	Key        []routetable.KeyPart
-	Policy     []byte        // its part of RateLimit-Policy
+	Policy     []byte        // the limit's part of RateLimit-Policy
 	XRateLimit bool          // the limit is also sent in X-RateLimit headers
 	Shadow     bool          // nothing is refused
 	Blocked    bool          // everything is refused
