@@ -37,7 +37,7 @@ type unknownFields map[string]yaml.Node
 // info is decK's metadata about the file.
 type info struct {
 	Defaults map[string]yaml.Node `yaml:"defaults"`
-	// Objects may be referred to by name without being in the file.
+	// With LookupTags, objects may be referred to by name without being in the file.
 	LookupTags map[string]yaml.Node `yaml:"default_lookup_tags"`
 	SelectTags []string             `yaml:"select_tags"`
 }

@@ -185,13 +185,13 @@ func (o *order) add(a, x *rule) {
 func contestedHosts(a, b *rule) (hosts []string) {
 	first := b.comparePrecedence(a) <= 0
 	for _, h := range hostsOrAny(b.hosts) {
-		beats := func(g string) bool {
+		isBeatenByH := func(g string) bool {
 			if h == g {
 				return first
 			}
 			return isWithin(h, g)
 		}
-		if slices.ContainsFunc(hostsOrAny(a.hosts), beats) {
+		if slices.ContainsFunc(hostsOrAny(a.hosts), isBeatenByH) {
 			hosts = append(hosts, h)
 		}
 	}

@@ -18,9 +18,9 @@ import (
 type attackCase struct {
 	name   string
 	does   func(*attacker) error // over one connection; an error = it was closed
-	once   bool                  // else over a new connection when one has been closed
+	once   bool                  // if false, the attacker reconnects when its connection is closed
 	packed bool                  // many frames in a packet
-	alone  bool                  // the attack has no target, and measures only the attacker's own share of the machine
+	alone  bool                  // the traffic goes to a server that discards it, to measure the attacker's cost
 }
 
 // attackCases are in the order in which they leave least to those that follow:

@@ -64,11 +64,8 @@ func writeTokens(dir string, e *extras) error {
 		tokens = fmt.Appendf(tokens, "%s.%s\n", message, encode(signature))
 	}
 	e.Tokens = dir
-	keySet := fmt.Appendf(
-		nil,
-		`{"keys":[{"kty":"RSA","kid":"k","alg":"RS256","n":%q,"e":"AQAB"}]}`,
-		encode(key.N.Bytes()),
-	)
+	const keySetFormat = `{"keys":[{"kty":"RSA","kid":"k","alg":"RS256","n":%q,"e":"AQAB"}]}`
+	keySet := fmt.Appendf(nil, keySetFormat, encode(key.N.Bytes()))
 	publicPEM := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public})
 	return errors.Join(
 		os.WriteFile(filepath.Join(dir, "tokens"), tokens, 0o600),

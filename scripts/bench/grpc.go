@@ -197,7 +197,7 @@ type caller struct {
 type call struct {
 	at       time.Time // when the last message was sent
 	received int       // the bytes received since then
-	closed   bool      // the client has closed the call
+	closed   bool      // the client has sent its last message
 }
 
 // run makes calls until it is time, and sees all of them to their end.

@@ -43,7 +43,7 @@ func run(ctx context.Context, args []string) error {
 // bench is one run: what to measure, of whom, where the tables go. It has many methods: one or more
 // for each measurement.
 type bench struct {
-	ctx      context.Context //nolint:containedctx // of the whole program
+	ctx      context.Context //nolint:containedctx // the context of the whole program
 	self     string
 	peers    []*peer
 	rounds   int

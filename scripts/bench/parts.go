@@ -37,7 +37,7 @@ type plan struct {
 	Workload         string        // the name of a workload
 	Tokens           string        // the directory of writeTokens
 
-	SecureAddr, Certificate string // for TLS, where a part uses two addresses
+	SecureAddr, Certificate string // the TLS settings of a part that uses two addresses
 
 	Senders    []sender // the clients of a rate limit
 	Addrs      []string // the proxies to which they send

@@ -92,10 +92,8 @@ func echo(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	defer func() { _ = conn.Close() }()
-	_, err = io.WriteString(
-		conn,
-		"HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: "+webSocketAccept+"\r\n\r\n",
-	)
+	const head = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+	_, err = io.WriteString(conn, head+"Sec-WebSocket-Accept: "+webSocketAccept+"\r\n\r\n")
 	if err == nil {
 		// The wrappers prevent splice, which is slower for small messages.
 		_, _ = io.Copy(struct{ io.Writer }{conn}, struct{ io.Reader }{conn})

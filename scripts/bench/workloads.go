@@ -126,8 +126,7 @@ func (b *bench) workloads() error {
 		b.rounds,
 		b.seconds,
 	)
-	table(title,
-		append([]string{"workload", "per"}, names(peers)...)...)
+	table(title, append([]string{"workload", "per"}, names(peers)...)...)
 	for _, w := range workloads() {
 		got := samples{}
 		err := b.inTurn(subjects, func(i int) error {

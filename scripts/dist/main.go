@@ -171,7 +171,7 @@ func (r *release) listMaterials(ctx context.Context) error {
 		}
 		cmd := exec.CommandContext(ctx, "go", "-C", "scripts/dist", "tool", "cyclonedx-gomod",
 			"bin", "-json", "-licenses", "-version", "v"+r.version, "-output", file, binary)
-		if out, err := cmd.CombinedOutput(); err != nil { // else it warns of modules that name no license
+		if out, err := cmd.CombinedOutput(); err != nil { // hides warnings about modules without a license
 			return fmt.Errorf("%s: %w: %s", p.name, err, out)
 		}
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/plan"
 )
 
-const renewPause = 250 * time.Millisecond // a burst of plans needs only one renewal
+// renewPause is the shortest time between two renewals, so that a burst of plans causes only one.
+const renewPause = 250 * time.Millisecond
 
 // setWriter writes the endpoint sets, and renews them while they are up to date. If writes keep failing, the sets
 // therefore expire instead of keeping outdated addresses.

@@ -95,11 +95,11 @@ func (d *definition) hasType(types ...string) bool {
 // counts as a guard, because the missing middleware may be one.
 func guardsOf(middlewares []definition, fault error) (guards []string) {
 	for _, d := range middlewares {
-		isHarmless := d.hasType(
+		neverRejects := d.hasType(
 			"addprefix", "buffering", "compress", "headers", "redirectregex", "redirectscheme",
 			"replacepath", "replacepathregex", "retry", "stripprefix",
 		)
-		if !isHarmless {
+		if !neverRejects {
 			guards = append(guards, d.name)
 		}
 	}

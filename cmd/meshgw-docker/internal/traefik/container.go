@@ -185,15 +185,8 @@ func (t *translator) digest(c *container) string {
 				parts = append(parts, rest)
 			}
 		}
-		parts = append(
-			parts,
-			name,
-			c.ruleOf(name),
-			o,
-			listeners,
-			err == nil,
-			t.checkTLSOptions(o["tls.options"]) == nil,
-		)
+		parts = append(parts, name, c.ruleOf(name), o, listeners)
+		parts = append(parts, err == nil, t.checkTLSOptions(o["tls.options"]) == nil)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.services)) {
 		parts = append(parts, c.services[name]["loadbalancer.server.scheme"])

@@ -139,8 +139,8 @@ func (c *pathChange) branch(p path, prefix string) branch {
 		dropped += "/?"
 	}
 	return branch{
-		routetable.Match{PathRegex: dropped + "(" + regexp.QuoteMeta(rest) + ".*)"},
-		&routetable.Rewrite{PathTemplate: start + "$1"},
-		prefix,
+		match:    routetable.Match{PathRegex: dropped + "(" + regexp.QuoteMeta(rest) + ".*)"},
+		rewrite:  &routetable.Rewrite{PathTemplate: start + "$1"},
+		stripped: prefix,
 	}
 }

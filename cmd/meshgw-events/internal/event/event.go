@@ -70,7 +70,7 @@ func (e *Event) Attribute(name string) string {
 	return ""
 }
 
-// newAttributes are those of an event that is made from other data.
+// newAttributes returns the required attributes for an event whose data did not arrive as a CloudEvent.
 func newAttributes(topic, id string) []Attribute {
 	return []Attribute{{"specversion", "1.0"}, {"id", id}, {"source", "/" + topic}, {"type", "message"}}
 }

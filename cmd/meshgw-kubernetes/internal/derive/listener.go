@@ -101,7 +101,7 @@ func (b *builder) addListener(l *listener) {
 	}
 	b.checkListener(l)
 	l.gateway.listeners = append(l.gateway.listeners, l)
-	// Such a listener takes no port, so a UDP listener leaves its port number to TCP.
+	// A listener with an unsupported protocol takes no port, so a UDP listener leaves its port number to TCP.
 	if l.mode().routeKinds() == nil {
 		return
 	}

@@ -24,10 +24,8 @@ const (
 // Services, because a cloud gives a new load balancer another address.
 func (p *Plan) Keeps(s *corev1.Service) bool {
 	of := s.Annotations[gatewayOfKey]
-	isRenamed := s.Spec.Type == corev1.ServiceTypeExternalName &&
-		slices.ContainsFunc(p.Services, func(o corev1.Service) bool {
-			return o.Annotations[gatewayOfKey] == of
-		})
+	hasSameGateway := func(o corev1.Service) bool { return o.Annotations[gatewayOfKey] == of }
+	isRenamed := s.Spec.Type == corev1.ServiceTypeExternalName && slices.ContainsFunc(p.Services, hasSameGateway)
 	return p.kept[of] && !isRenamed
 }
 

@@ -57,12 +57,11 @@ func (p *Plan) Statuses(a Answer) (changed []client.Object) {
 	}
 	for _, policy := range p.policies {
 		verdict := ancestry{
-			policy.Generation,
-			policy.Status.Ancestors,
-			policy.gateways,
-			cmp.Or(policy.problem, policy.misfit),
-			nil,
-			policy.open,
+			generation: policy.Generation,
+			old:        policy.Status.Ancestors,
+			gateways:   policy.gateways,
+			problem:    cmp.Or(policy.problem, policy.misfit),
+			open:       policy.open,
 		}
 		if next := verdict.statuses(p.controller); !reflect.DeepEqual(next, policy.Status.Ancestors) {
 			o := policy.DeepCopy()
@@ -72,12 +71,11 @@ func (p *Plan) Statuses(a Answer) (changed []client.Object) {
 	}
 	for _, policy := range p.tlsPolicies {
 		verdict := ancestry{
-			policy.Generation,
-			policy.Status.Ancestors,
-			policy.gateways,
-			policy.problem,
-			cmp.Or(policy.refs, new(problem)),
-			nil,
+			generation: policy.Generation,
+			old:        policy.Status.Ancestors,
+			gateways:   policy.gateways,
+			problem:    policy.problem,
+			refs:       cmp.Or(policy.refs, new(problem)),
 		}
 		if verdict.problem == nil && policy.ca != "" {
 			verdict.problem = a.refusal([]string{"secret/" + policy.ca})
@@ -244,11 +242,10 @@ func (s *listenerSet) status(a *Answer, of *gateway.GatewayStatus) gateway.Liste
 	reason := string(gateway.ListenerSetReasonAccepted)
 	served, isListening, refusal := summary(s.listeners, a)
 	if s.gateway.problem != nil {
-		refusal := &problem{
+		why = cmp.Or(why, &problem{
 			string(gateway.ListenerSetReasonParentNotAccepted),
 			"spec.parentRef: the Gateway is not accepted",
-		}
-		why = cmp.Or(why, refusal)
+		})
 	}
 	if served < len(s.listeners) {
 		reason = string(gateway.ListenerSetReasonListenersNotValid)

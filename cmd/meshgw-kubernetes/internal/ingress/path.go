@@ -42,7 +42,8 @@ func pattern(path string) string { return "(?i)(?:" + path + ").*" }
 // matches returns the conditions under which a location receives a request.
 func (s *server) matches(l *location) []routetable.Match {
 	if l.share.hasPatterns {
-		if l.path == "/" { // this location is also tried last
+		// The pattern / matches every path and is tried last, so a prefix has the same effect.
+		if l.path == "/" {
 			return []routetable.Match{{PathPrefix: "/"}}
 		}
 		return []routetable.Match{{PathRegex: pattern(l.path)}}

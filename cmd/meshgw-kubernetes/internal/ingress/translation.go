@@ -329,8 +329,8 @@ func (t *translation) addRedirectToHTTPS(kind string, served routetable.Route) {
 	if t.config.isOn("use-forwarded-headers", false) { // a proxy in front may have ended TLS
 		served = t.overHTTP(served)
 		served.Match = with(served.Match, func(m *routetable.Match) {
-			isHTTPS := routetable.NameValue{Name: "x-forwarded-proto", Value: "https", IgnoreCase: true}
-			m.Headers = append(m.Headers, isHTTPS)
+			header := routetable.NameValue{Name: "x-forwarded-proto", Value: "https", IgnoreCase: true}
+			m.Headers = append(m.Headers, header)
 		})
 		t.add(subKind(kind, "forwarded"), served)
 	}

@@ -106,7 +106,7 @@ func message(subject string, e *event.Event) *nats.Msg {
 	if e.Structured() {
 		h.Set("Content-Type", e.ContentType)
 	} else if e.ContentType != "" {
-		// The percent sign is escaped because read decodes this header, which version 0.3.0 encodes.
+		// Version 0.3.0 percent-encodes this header, so read decodes it. A literal % must therefore be escaped.
 		h.Set(dataTypeHeader, strings.ReplaceAll(e.ContentType, "%", "%25"))
 	}
 	if e.Encoding != "" {

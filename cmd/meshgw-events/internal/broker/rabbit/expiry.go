@@ -83,7 +83,8 @@ func (p *expiryProbe) look(ctx context.Context, conn *amqp.Connection) (err erro
 		}
 		age := time.Since(p.born)
 		p.observe(gone, age)
-		if renew := p.renewAfter > 0 && age > p.renewAfter && p.limit == 0; !gone && !renew {
+		renew := p.renewAfter > 0 && age > p.renewAfter && p.limit == 0
+		if !gone && !renew {
 			return nil
 		}
 	}

@@ -96,7 +96,7 @@ const (
 // hangUp closes a connection, also if nobody answers any more.
 func hangUp(conn *amqp.Connection) { _ = conn.CloseDeadline(time.Now().Add(hangUpWait)) }
 
-// Close ends the connections and waits for what uses them.
+// Close closes the connections, and waits for the goroutines that use them.
 func (r *Rabbit) Close() {
 	r.stop()
 	r.running.Wait()
