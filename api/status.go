@@ -145,14 +145,8 @@ func (b *Blame) Text(now time.Time) string {
 		on = "to " + b.Path
 	}
 	age := max(0, now.Sub(b.Since)).Round(time.Second)
-	return fmt.Sprintf(
-		"since version %s, %s ago, %d requests %s have failed: %s",
-		b.Version,
-		age,
-		b.Failed,
-		on,
-		b.Cause,
-	)
+	const format = "since version %s, %s ago, %d requests %s have failed: %s"
+	return fmt.Sprintf(format, b.Version, age, b.Failed, on, b.Cause)
 }
 
 // Pending is an object of the route table that a node cannot serve, or a route file that

@@ -91,7 +91,8 @@ func (n *Node) upstreams() []api.Upstream {
 		if len(endpoint.Addresses) == 0 {
 			endpoint.FailingAddresses = checks.failing(e.Upstream, e.Endpoint)
 		}
-		if e.Unreached && endpoint.Healthy { // it gets requests, and none has worked yet
+		// Such an endpoint gets requests, but none has succeeded yet.
+		if e.Unreached && endpoint.Healthy {
 			endpoint.Healthy = false
 			endpoint.State = "unhealthy"
 		}

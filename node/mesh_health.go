@@ -122,7 +122,8 @@ func (x *healthExchange) offeredCapacity() []failover.Load {
 
 // updateMesh makes a new snapshot of the live nodes if anything has changed, and returns whether it did.
 func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
-	revisions := x.members.Revisions() // before the rest is read, so that no change is missed
+	// The revisions are read before the rest, so that no change is missed.
+	revisions := x.members.Revisions()
 	of := [...]uint64{revisions[0], revisions[1], x.health.Revision()}
 	if x.revoked != nil {
 		if name := x.revoked(); name != x.shunned {

@@ -78,8 +78,8 @@ func Everywhere(
 		wg.Go(func() {
 			relay := group[random(len(group))]
 			results, err := throughRelay(ctx, relay, group, now, service, request, call)
-			// The relay has just failed, or the answers are too large for it.
 			if err != nil {
+				// The relay has just failed, or the answers are too large for it.
 				results = direct(ctx, group)
 			}
 			for _, r := range results {

@@ -19,7 +19,7 @@ func newAskRoutes(rules []*routetable.Rule) askRoutes {
 	routes := askRoutes{}
 	for _, rule := range rules {
 		if (rule.TCP && !rule.Passthrough) || slices.Equal(rule.Spec.Listeners, []string{"http"}) {
-			continue // it takes no HTTPS requests away from a wider route
+			continue // such a route takes no HTTPS requests away from a wider route
 		}
 		hosts := rule.Spec.Hosts
 		if len(hosts) == 0 {

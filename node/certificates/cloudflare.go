@@ -207,7 +207,8 @@ func (c *cloudflareRecords) hasSOA(ctx context.Context, name string) bool {
 	answer, err := c.resolve(ctx, name, dns.TypeSOA)
 	return err == nil && slices.ContainsFunc(answer.Answer, func(record dns.RR) bool {
 		soa, ok := record.(*dns.SOA)
-		return ok && dns.CanonicalName(soa.Hdr.Name) == name // else a CNAME record led there
+		// The SOA record of another name means that a CNAME record led there.
+		return ok && dns.CanonicalName(soa.Hdr.Name) == name
 	})
 }
 

@@ -138,8 +138,8 @@ func (s *dnsSolver) CleanUp(ctx context.Context, c acme.Challenge) error {
 	return err
 }
 
-// dnsCommand is a program of the operator. It is called with present or cleanup, the name and
-// the value of the record, and ends when the name servers have it.
+// dnsCommand runs the operator's program with three arguments: "present" or "cleanup", the record's name, and its
+// value. The program exits when the name servers have the record.
 type dnsCommand struct {
 	path string
 	// alias returns the target of a name's CNAME record, or the empty string if it has none.

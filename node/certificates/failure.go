@@ -101,7 +101,8 @@ func describe(err error, name string, retry time.Time) issuance.Failure {
 			bare, _, _ := strings.Cut(at.URL, "?") // the query may have a key
 			reason = strings.ReplaceAll(reason, at.URL, bare)
 		}
-		f.Refused = !unreachable && !errors.Is(err, errOutage) // else the authority may have counted the order
+		// Unless the CA was unreachable or out of service, it may have counted the order.
+		f.Refused = !unreachable && !errors.Is(err, errOutage)
 		f.Problem = oneLine("the certificate request failed: " + reason)
 		return f
 	}
@@ -181,7 +182,7 @@ func oneLine(text string) string {
 }
 
 const (
-	// maxBusy is the longest pause after an outage of the CA, whatever the CA asks for.
+	// maxBusy is the longest pause after an outage of the CA or the DNS provider, whatever they ask for.
 	maxBusy = time.Hour
 	// minPoll and maxPoll bound the pause between two polls of an order. Some CAs ask for up to a day.
 	minPoll = time.Second

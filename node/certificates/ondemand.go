@@ -54,7 +54,8 @@ func (a *Automatic) AwaitCertificate(ctx context.Context, serverName string) *tl
 		return nil
 	}
 	for !a.stopped.Load() {
-		canBegin := a.canBegin(name, end) // before the state is read, because the name's own order may spend the budget
+		// The budget is read before the state, because the name's own order may spend it.
+		canBegin := a.canBegin(name, end)
 		d = a.store.Demand(a.now(), name)
 		if d.HasCertificate() {
 			a.publish() // Run may be resting

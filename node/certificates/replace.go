@@ -21,7 +21,7 @@ const (
 	revokeInterval = 2 * time.Second // between two looks for old certificates to revoke
 	// revokePause is the pause after the CA could not be reached.
 	revokePause = time.Minute
-	// unusedAfter is how long no node must order a name before its certificate is revoked without a successor.
+	// unusedAfter is the wait before the certificate of a name that no node orders is revoked without a successor.
 	unusedAfter = time.Minute
 	// keepReplacement is how long Status reports a replacement.
 	keepReplacement = 7 * 24 * time.Hour
@@ -256,6 +256,6 @@ func (r *Replacer) settle(ctx context.Context, name string, old issuance.Replace
 // isFinal reports whether another try would have the same result.
 func isFinal(err error) bool {
 	problem, refused := errors.AsType[acme.Problem](err)
-	mayPass := problem.Type == acme.ProblemTypeRateLimited || problem.Type == acme.ProblemTypeServerInternal
-	return errors.Is(err, errNoRevocation) || (refused && !mayPass)
+	isTransient := problem.Type == acme.ProblemTypeRateLimited || problem.Type == acme.ProblemTypeServerInternal
+	return errors.Is(err, errNoRevocation) || (refused && !isTransient)
 }

@@ -1058,11 +1058,8 @@ func (d *draft) upstreamURLs(values []string) error {
 		}
 		if checkAddress(value) == nil && value[0] != ':' && !strings.ContainsAny(value, "/@") {
 			if strings.HasSuffix(value, ":443") {
-				return fmt.Errorf(
-					"%q: this service may use TLS: write https://%[2]s, or http://%[2]s for cleartext",
-					value,
-					value,
-				)
+				const format = "%q: this service may use TLS: write https://%[2]s, or http://%[2]s for cleartext"
+				return fmt.Errorf(format, value, value)
 			}
 			value = "http://" + value
 			urls[i] = value

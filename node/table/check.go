@@ -53,7 +53,8 @@ func checkRequest(p *replica.PreparedEdit) ([]byte, error) {
 		written = true
 	}
 	for _, c := range p.Diff() {
-		if c.After == nil || c.Kind == routetable.KindSetting { // a node that does not know a setting serves the same
+		// Settings need no check, because a node that does not know one still serves the same routes.
+		if c.After == nil || c.Kind == routetable.KindSetting {
 			continue
 		}
 		id, err := json.Marshal(routetable.ID{Kind: c.Kind, Name: c.Name}.String())

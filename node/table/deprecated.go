@@ -28,7 +28,7 @@ type routeFailures struct {
 	// byVersion has the failures by the version of the table that served them.
 	byVersion map[uint64]failures
 	last      time.Time
-	// newest is the table's version at the last failure.
+	// newest is the highest version of the table with which a request failed.
 	newest uint64
 	cause  string
 }

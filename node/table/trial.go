@@ -46,7 +46,8 @@ func (r *Routes) TrialChanges(doc []byte, o api.ApplyOptions) ([]trial.Change, a
 
 func trialChanges(p *replica.PreparedEdit) (all []trial.Change) {
 	for _, c := range p.Diff() {
-		if c.Before == nil || !bytes.Equal(c.Before, c.After) { // else only the file that owns the object changes
+		// If the content is the same, only the file that owns the object changes.
+		if c.Before == nil || !bytes.Equal(c.Before, c.After) {
 			all = append(all, trial.Change{
 				Kind:   c.Kind,
 				Name:   c.Name,

@@ -211,7 +211,7 @@ func (t *Trials) noteEnd(now time.Time, k *trial.Known) {
 	}
 	t.ended[k.Ref()] = now
 	if t.running == nil || t.running.Ref() != k.Ref() {
-		return // it ended before this node heard of it
+		return // the trial ended before this node heard of it
 	}
 	t.ends[k.End.Kind]++
 	level := zerolog.InfoLevel

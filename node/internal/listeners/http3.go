@@ -89,8 +89,8 @@ func withPortForBoth(addr string) string {
 // syncHTTP3 opens or closes the UDP port of an open listener. If the port cannot be opened, the listener still serves
 // TCP, and the next call tries again. The caller holds l.mu.
 func (l *FromTable) syncHTTP3(open *tableListener, wanted *routetable.ListenerHTTP3) {
-	// The UDP port may still be open from the listener's previous settings.
 	if wanted == nil || open.spec.TLS == nil || open.spec.IsTCP() {
+		// The UDP port may still be open from the listener's previous settings.
 		l.closeHTTP3(open)
 		return
 	}

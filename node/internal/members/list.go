@@ -103,8 +103,8 @@ func (m *List) Snapshot() *Snapshot {
 	next := &Snapshot{at: now, of: of, All: make([]Info, len(known))}
 	for i, member := range known {
 		next.All[i] = Info{Member: member, Report: cmp.Or(m.Roster.Find(member.Name), noReport)}
-		// The report is from before this node lost its disk.
 		if member.Self && !m.Roster.IsSelf(next.All[i].Report) {
+			// The report is from before this node lost its disk.
 			next.All[i].Report = noReport
 		}
 	}

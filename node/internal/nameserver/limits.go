@@ -29,8 +29,8 @@ type rateLimiter struct {
 }
 
 type rateSlot struct {
-	// paidUntil is the time since the limiter's start up to which the network has used its rate. It may be one
-	// second ahead.
+	// paidUntil is the time up to which the network has used its rate, counted from the limiter's start. It is at
+	// most one second in the future.
 	paidUntil time.Duration
 	truncated bool // whether the last query above the limit got a truncated response
 }

@@ -25,31 +25,17 @@ func compile(f api.RequestFilter) (*query, error) {
 	q.Limit = cmp.Or(f.Limit, api.DefaultListedRequests)
 	switch {
 	case q.Limit < 1 || q.Limit > api.MaxListedRequests:
-		return nil,
-			api.NewProblem(
-				http.StatusBadRequest,
-				"limit %d: want a number from 1 to %d",
-				f.Limit,
-				api.MaxListedRequests,
-			)
+		const format = "limit %d: want a number from 1 to %d"
+		return nil, api.NewProblem(http.StatusBadRequest, format, f.Limit, api.MaxListedRequests)
 	case f.Since < 0 || f.SlowerThan < 0:
-		return nil,
-			api.NewProblem(http.StatusBadRequest, "duration %v: want a positive duration, such as 10m",
-				min(f.Since, f.SlowerThan))
+		const format = "duration %v: want a positive duration, such as 10m"
+		return nil, api.NewProblem(http.StatusBadRequest, format, min(f.Since, f.SlowerThan))
 	case f.Status != "" && !q.parseStatus(strings.ToLower(f.Status)):
-		return nil,
-			api.NewProblem(
-				http.StatusBadRequest,
-				"status %q: want a status such as 429, a class such as 5xx, or failed",
-				f.Status,
-			)
+		const format = "status %q: want a status such as 429, a class such as 5xx, or failed"
+		return nil, api.NewProblem(http.StatusBadRequest, format, f.Status)
 	case f.Client != "" && !q.parseClient(f.Client):
-		return nil,
-			api.NewProblem(
-				http.StatusBadRequest,
-				"client %q: want an IP address, or a network such as 192.0.2.0/24",
-				f.Client,
-			)
+		const format = "client %q: want an IP address, or a network such as 192.0.2.0/24"
+		return nil, api.NewProblem(http.StatusBadRequest, format, f.Client)
 	}
 	return q, nil
 }

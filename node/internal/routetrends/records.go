@@ -160,7 +160,7 @@ func (s *failureSum) add(r *telemetry.Record) {
 	}
 	endpoint := r.Attempts[len(r.Attempts)-1].Endpoint
 	if strings.HasPrefix(endpoint, "mesh://") {
-		return // that gateway reports the endpoint
+		return // the other gateway reports the endpoint
 	}
 	s.Attempted++
 	s.endpoints[endpoint]++

@@ -40,21 +40,21 @@ type account struct {
 	name   string
 	ids    []uint64     // sorted
 	tenant *live.Tenant // nil if there are no IDs
-	// hashes includes the keys whose ID does not exist.
+	// hashes are the hashes of the API keys, including keys whose ID does not exist.
 	hashes []hash
 }
 
 type keyRef struct {
 	owner   *account
 	id      uint64
-	expires int64 // in the unit of record.expires
+	expires int64 // seconds since 1970; zero means never
 }
 
 type keyName struct{ tenant, key string }
 
 type revocation struct {
 	keyName
-	time int64 // in the unit of record.time
+	time int64 // seconds since 1970
 }
 
 // revocationLifetime is how long a revoked key cannot be added again.
@@ -272,7 +272,7 @@ func (x *index) dropIfEmpty(a *account) {
 type settings struct {
 	plan, priority string
 	isSuspended    bool
-	created        int64 // in the unit of record.time
+	created        int64 // seconds since 1970
 }
 
 // settingsOf combines the entries of a tenant. Of several plans or priorities, the latest wins.
