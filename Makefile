@@ -51,6 +51,7 @@ build: ## bin/: all five programs, and the stock serf command
 .PHONY: fmt
 fmt: ## rewrite into house style
 	$(GOLINES)
+	$(GOLINES) # one run can leave a wrapped line too long, which make lint would report
 	$(GO_TOOL) golangci-lint fmt
 	for m in . $(MODULES); do go -C $$m mod tidy || exit; done
 
