@@ -23,7 +23,7 @@ const (
 	maxCost     = 14 // one check takes about a second of CPU time
 	// bcryptLength is the length of a bcrypt hash.
 	bcryptLength = 60
-	cachedLogins = 4096 // wrong logins
+	cachedLogins = 4096 // capacity of the cache of rejected logins
 )
 
 // Passwords is a parsed password file. It is immutable.

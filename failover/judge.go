@@ -102,9 +102,9 @@ type RegionJudge struct {
 	fault        Fault
 	recovery     tally // the requests since a failing region last did badly
 	isRecovering bool
-	// delay is the penalty that applies after a recovery.
+	// delay keeps requests away from the region for a while after it has recovered.
 	delay penalty
-	// bar is the penalty that applies to moved requests.
+	// bar keeps requests from being moved to the region after moved requests have failed there.
 	bar penalty
 }
 

@@ -53,9 +53,9 @@ func (p Priority) String() string {
 // [0,1].
 type Mix [Priorities]float64
 
-// Refuse returns the share of each priority to reject, lowest priority first, so that
-// share of all requests is rejected. mix is the arrival rate by priority, in any unit.
-// If it is all zero, the priorities count as equally frequent.
+// Refuse returns the part of each priority to reject, so that the rejected requests add up to
+// the given share of all requests. The lowest priority is rejected first. mix is the arrival
+// rate by priority, in any unit. If it is all zero, the priorities count as equally frequent.
 func Refuse(share float64, mix Mix) Mix { return refuseFrom(share, mix, Critical) }
 
 // refuseFrom is like Refuse, but spares the priorities above highest.

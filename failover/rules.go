@@ -20,9 +20,11 @@ type Repeatable uint8
 // The degrees of Repeatable.
 const (
 	// Once is for requests that must not be repeated, such as POST.
-	Once       Repeatable = iota
-	Idempotent            // the second time changes nothing, as with PUT and DELETE
-	Safe                  // it changes nothing at all, as GET, HEAD and OPTIONS
+	Once Repeatable = iota
+	// Idempotent is for requests whose repetition changes nothing, such as PUT and DELETE.
+	Idempotent
+	// Safe is for requests that change nothing at all, such as GET, HEAD and OPTIONS.
+	Safe
 )
 
 // After reports whether a request that may have reached the endpoint can be retried after an attempt of the given

@@ -104,7 +104,8 @@ func (s *Store) Request(now time.Time, name string) error {
 
 // hasBacklog reports whether MaxRequests names wait for their first certificate. The caller holds s.mu.
 func (s *Store) hasBacklog(now time.Time) bool {
-	if len(s.orders)-len(s.certificates) < MaxRequests { // each certificate has an order, so this saves the count
+	// Each certificate has an order, so no more names than this difference can be waiting.
+	if len(s.orders)-len(s.certificates) < MaxRequests {
 		return false
 	}
 	requests := 0

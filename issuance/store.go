@@ -36,7 +36,7 @@ const (
 	accountKind     = "account"
 	certificateKind = "certificate"
 	orderKind       = "order"
-	scopeKind       = "scope" // of a node
+	scopeKind       = "scope" // a node's Scope
 )
 
 // IsFull reports whether there is no room for the certificates of further names. It says so before

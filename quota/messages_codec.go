@@ -74,7 +74,7 @@ type slotCount struct {
 type slotHolding struct {
 	slotCount
 	holder  peers.Process
-	age     time.Duration // of the holder's report
+	age     time.Duration // time since the holder's last report
 	hasLeft bool          // the holder has left the mesh, and finishes its requests
 }
 

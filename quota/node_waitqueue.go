@@ -17,7 +17,8 @@ type waiter struct {
 	until  time.Duration
 	// latest is the time up to which until is extended while the home may still have room.
 	latest time.Duration
-	// inQueue is later than until. The request gives up at that time if only queues still hold it back.
+	// inQueue replaces until if only queues still hold the request back by then. It is zero if the request is in no
+	// queue.
 	inQueue  time.Duration
 	asks     []Ask
 	taken    uint32 // bit i: asks[i] is charged

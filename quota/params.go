@@ -67,7 +67,7 @@ const (
 	maxKeyWaiters = 64
 	// maxLikelyWaiters replaces maxKeyWaiters if the pool probably has enough tokens for the requests.
 	maxLikelyWaiters = 1024
-	// maxWaiters bounds the waiting requests of all keys of the node.
+	// maxWaiters bounds the requests of all keys that wait for a home. As many again may wait in queues.
 	maxWaiters = 4096
 
 	// transitTime is how long a node waits for a message that is probably on its way. It leaves a waiting request the

@@ -32,7 +32,7 @@ type Rule struct {
 
 	Respond  *Response
 	Redirect *Redirect // Status is always set; see AppendLocation
-	// Targets are the upstreams with a weight above 0, in the order of the file.
+	// Targets are the upstreams that have a weight above 0 or keep their sessions, in the order of the file.
 	Targets []Target
 	Answers []Target // shares of the split without an upstream: their Rule has the response
 	Weight  int      // sum of the weights of Targets and Answers
@@ -182,7 +182,7 @@ type LimitRule struct {
 	OpenAlone   bool    // when_isolated: open
 	XHeaders    bool    // x_ratelimit_headers
 	Shadow      bool    // nothing is refused
-	Blocked     bool    // everything is: the rate is 0
+	Blocked     bool    // every request is refused: the rate is 0
 
 	Cost        Cost
 	TenantRates map[string]*LimitRule // by tenant: the limits that replace this limit, which have no Index

@@ -86,6 +86,7 @@ func (r *Route) impliesAuthOf(other *Route) bool {
 	return len(r.Auth) > 0 && count(r.Auth, other.Auth) == len(r.Auth)
 }
 
+// needsAllMethods reports whether a request must pass every method in r.Auth. That is always so if there is only one.
 func (r *Route) needsAllMethods() bool { return r.Satisfy == "all" || len(r.Auth) == 1 }
 
 // areAmong reports whether a sorted list has all the names.

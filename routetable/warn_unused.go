@@ -46,8 +46,8 @@ func (t *Table) Unused(part *Spec) (warnings Problems) {
 				warn(warnShadowed, r, field, "%s", text)
 			}
 		}
-		// An upstream of part has a warning of its own.
 		isUsed := func(u Upstream) bool { return slices.Contains(r.Spec.upstreams(), u.Name) }
+		// If part has the upstream, the upstream gets the warning instead of the route.
 		if r.isWithoutEndpoints() && !slices.ContainsFunc(part.Upstreams, isUsed) {
 			unit, fate := rejectionWords(r.TCP)
 			warn(

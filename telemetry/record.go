@@ -25,7 +25,7 @@ type Record struct {
 	FromNode   []byte // gateway that forwarded the request to this node; empty = it came from a client
 	FromRegion []byte
 	Route      []byte
-	Version    uint64 // of the route table
+	Version    uint64 // the version of the route table
 	OnTrial    bool   // served by a route table on trial, beside the one of Version
 	Tenant     string
 	Priority   string

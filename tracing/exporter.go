@@ -32,7 +32,7 @@ type Config struct {
 	Node    string
 	Region  string
 	Zone    string
-	Version string // of meshgw
+	Version string // the version of meshgw
 }
 
 // Exporter sends records of requests as spans. Add is safe for concurrent use. Call Run

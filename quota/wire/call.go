@@ -28,7 +28,7 @@ type Call struct {
 // An Answer is the message ANSWER, a home's decision on a Call.
 type Answer struct {
 	Key        uint64
-	ID         uint64 // of the call
+	ID         uint64 // the ID of the call
 	Allowed    bool
 	Declined   bool          // the node cannot decide, and has charged nothing
 	Busy       bool          // it has declined because it gets too many calls

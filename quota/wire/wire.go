@@ -43,7 +43,7 @@ const (
 const (
 	version  = 1
 	maxCount = 1 << 40 // tokens since the last acknowledged report; more is invalid
-	// maxAmount bounds amounts, which are encoded in thousandths.
+	// maxAmount bounds an encoded amount, whether its unit is a token or a thousandth of a token.
 	maxAmount = 1 << 50
 	maxSeq    = 1 << 60
 	maxDeny   = int64(time.Hour / time.Millisecond)

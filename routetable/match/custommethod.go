@@ -31,7 +31,8 @@ func (a *Audit[R]) CustomMethods(protected, others []*Route[R]) (found []Bypass[
 	return found
 }
 
-// indexWidened returns the matches whose patterns accept more than they say, by host. The key "*" has all of them.
+// indexWidened returns, by host, the matches whose patterns canonical.WithDelimiters has widened. The key "*" has all
+// of them.
 func indexWidened[R any](routes []*Route[R]) map[string]rivalList[R] {
 	byHost := map[string]rivalList[R]{}
 	for _, route := range routes {

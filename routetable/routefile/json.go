@@ -31,7 +31,7 @@ func (g *treeBuilder) json() *node {
 // generated JSON is often a single long line.
 type jsonReader struct {
 	*treeBuilder
-	text              string // of the file
+	text              string // the content of the file
 	at                int
 	line              int
 	lineBegin         int     // offset of the current line
