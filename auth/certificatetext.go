@@ -100,7 +100,9 @@ func writeEscaped(b *strings.Builder, value string) {
 		switch c := value[i]; {
 		case c < ' ' || c > '~':
 			fmt.Fprintf(b, `\%02X`, c)
-		case strings.IndexByte(`,+"\<>;`, c) >= 0, c == '#' && i == 0, c == ' ' && (i == 0 || i == len(value)-1):
+		case strings.IndexByte(`,+"\<>;`, c) >= 0,
+			c == '#' && i == 0,
+			c == ' ' && (i == 0 || i == len(value)-1):
 			b.Write([]byte{'\\', c})
 		default:
 			b.WriteByte(c)

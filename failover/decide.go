@@ -51,10 +51,9 @@ func (d Decision) Out() bool { return d.Peers || d.Checks }
 func Decide(self string, neverAnswered bool, reports []NodeReport, checkers []string) Decision {
 	var d Decision
 	cannotConnect := slices.ContainsFunc(reports, NodeReport.cannotConnect)
-	passesOwnCheck := slices.ContainsFunc(
-		reports,
-		func(w NodeReport) bool { return w.ID == self && w.Check == CheckUp },
-	)
+	passesOwnCheck := slices.ContainsFunc(reports, func(w NodeReport) bool {
+		return w.ID == self && w.Check == CheckUp
+	})
 	if reason, out := breakersOpen(self, neverAnswered && (!cannotConnect || !passesOwnCheck), reports); out {
 		_, isCertain := breakersOpen(self, false, reports)
 		d.Peers = true

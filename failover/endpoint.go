@@ -225,7 +225,8 @@ func (e *Endpoint) recordOutcome(now time.Time, o Outcome) {
 	if o.Kind == Abandoned {
 		o.Kind = Canceled // the client's patience is no evidence against the endpoint
 	}
-	if failed := o.Kind.Failed() || o.ServerError || o.Throttled; o.Kind != Canceled && failed != e.failedLast.Load() {
+	failed := o.Kind.Failed() || o.ServerError || o.Throttled
+	if o.Kind != Canceled && failed != e.failedLast.Load() {
 		e.failedLast.Store(failed)
 	}
 	isSuccess := o.Kind == OK && !o.ServerError && !o.Throttled

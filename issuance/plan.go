@@ -102,10 +102,9 @@ func (s *Store) Plan(now time.Time, view View, names []string) (due []string, ne
 			due = append(due, name)
 		}
 	}
-	slices.SortStableFunc(
-		due,
-		func(a, b string) int { return s.certificates[a].Until.Compare(s.certificates[b].Until) },
-	)
+	slices.SortStableFunc(due, func(a, b string) int {
+		return s.certificates[a].Until.Compare(s.certificates[b].Until)
+	})
 	slices.SortFunc(requested, func(a, b string) int { return s.orders[a].Requested.Compare(s.orders[b].Requested) })
 	due = append(due, requested...)
 	slices.SortStableFunc(due, func(a, b string) int { return cmp.Compare(s.orders[a].Failures, s.orders[b].Failures) })

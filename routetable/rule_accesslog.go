@@ -27,10 +27,8 @@ func compileAccessLog(route *Route) *AccessLogRule {
 		carriesKey := func(a Auth) bool {
 			return a.APIKey != nil && plainHeaderName(a.APIKey.Header) == plainHeaderName(name)
 		}
-		rule.Headers = append(
-			rule.Headers,
-			LoggedHeader{Name: name, IsHidden: slices.ContainsFunc(methods, carriesKey)},
-		)
+		isHidden := slices.ContainsFunc(methods, carriesKey)
+		rule.Headers = append(rule.Headers, LoggedHeader{Name: name, IsHidden: isHidden})
 	}
 	return rule
 }

@@ -59,7 +59,8 @@ func (rt RouteTenants) ByClaim(name, value string) *TenantRule {
 func (rt RouteTenants) BySAN(san string) *TenantRule { return rt.ifRecognized(rt.index.sans[san]) }
 
 func (rt RouteTenants) ifRecognized(t *TenantRule) *TenantRule {
-	if t == nil || t.program == "" ||
+	if t == nil ||
+		t.program == "" ||
 		(rt.rule != nil && (rt.rule.program == t.program || slices.Contains(rt.rule.Tenants, t.Name))) {
 		return t
 	}

@@ -5,7 +5,11 @@ import (
 )
 
 func (v *validator) trial(t *Trial) {
-	const largest, longest = 50 * percent, 30 * 24 * time.Hour // as in a trial that a user begins
+	// A trial that a user begins has the same limits.
+	const (
+		largest = 50 * percent
+		longest = 30 * 24 * time.Hour
+	)
 	if t.Share == 0 || t.Share > largest {
 		v.errorf(
 			"share",

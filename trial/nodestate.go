@@ -66,12 +66,13 @@ func (e *End) wins(o *End) bool {
 		}
 		return 1
 	}
-	return cmp.Or(
+	order := cmp.Or(
 		cmp.Compare(applied(e), applied(o)),
 		cmp.Compare(e.Node, o.Node),
 		cmp.Compare(e.Kind, o.Kind),
 		e.At.Compare(o.At),
-	) < 0
+	)
+	return order < 0
 }
 
 // Figures are what clients met with one of the tables.

@@ -117,8 +117,8 @@ func (s *state) whyNameIsTaken(l *routetable.Listener, e Edit, others foreignLis
 
 // sharePort reports whether a node may be unable to open both listeners.
 func sharePort(a, b *routetable.Listener) bool {
-	areInOtherRegions := a.Region != b.Region && a.Region != "" && b.Region != ""
-	if a.Name == b.Name || areInOtherRegions {
+	areInDifferentRegions := a.Region != b.Region && a.Region != "" && b.Region != ""
+	if a.Name == b.Name || areInDifferentRegions {
 		return false
 	}
 	ipA, portA := splitAddress(a.Address)
