@@ -16,7 +16,7 @@ type allocation struct {
 	rate        float64 // tokens/s that it gets
 	saturated   bool    // demand exceeds the budget
 	perRequest  bool    // the fair rate is too low to be leased: the node gets single tokens
-	nodes       int     // in the mesh
+	nodes       int     // number of nodes in the mesh
 	underserved bool    // the node denies requests, because other nodes hold too much
 }
 

@@ -37,7 +37,7 @@ import (
 const (
 	HeaderSize  = 13
 	MaxDatagram = 1372
-	MaxMessage  = 96 // of one message
+	MaxMessage  = 96 // the largest size of one message, in bytes
 )
 
 const (

@@ -113,7 +113,8 @@ func (s *Store) prepareWrites(st *state, c *changeset) (*PreparedEdit, error) {
 	p.next = st.commit(s.node, c)
 	p.changeset = c
 	// After a merge a table may exceed the limits. Edits that make it smaller are allowed.
-	if p.next.checkSize(1) != nil && (len(p.next.entries) > len(st.entries) || p.next.size() > st.size()) {
+	isTooLarge := p.next.checkSize(1) != nil
+	if isTooLarge && (len(p.next.entries) > len(st.entries) || p.next.size() > st.size()) {
 		return nil, fmt.Errorf("the table would exceed %d objects or %d MiB", maxObjects, maxTableBytes>>20)
 	}
 	s.mu.Lock()
