@@ -170,8 +170,7 @@ func (c *servedConn) requestEnded(id []byte, err error) {
 	}
 }
 
-// reportLoss writes to the access log if the connection has ended before the client had all of the last
-// response.
+// reportLoss writes to the access log if the connection ended before the client acknowledged the whole last response.
 func (c *servedConn) reportLoss() {
 	c.lastMu.Lock()
 	defer c.lastMu.Unlock()

@@ -42,7 +42,7 @@ func (s *Server) registerStatus(reg prometheus.Registerer) {
 // collector exports the state of upstreams.
 type collector struct {
 	server  *Server
-	cleaned atomic.Int64 // when it last called EndMetrics, as a moment
+	cleaned atomic.Int64 // the moment at which Collect last called EndMetrics
 }
 
 // cleanEvery is how often metrics are looked through while no route or upstream ends.

@@ -46,7 +46,7 @@ func trace(requestID string) string    { return "meshgw trace " + shellQuote(req
 func undrain(node string) string       { return "meshgw undrain " + shellQuote(node) }
 func undoChange(version string) string { return "meshgw routes undo " + shellQuote(version) }
 
-// listRequests supports the conditions that findings use.
+// listRequests returns the command that lists the requests matching f. It ignores the filters that no finding uses.
 func listRequests(f api.RequestFilter) string {
 	words := []string{"meshgw", "requests"}
 	for _, flag := range [][2]string{{"route", f.Route}, {"upstream", f.Upstream}, {"status", f.Status}} {

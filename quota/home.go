@@ -210,9 +210,9 @@ type meshState struct {
 	audit           *audit
 	live            []*peers.Peer
 	draining        []*peers.Peer
-	reachable       int  // as in membership
+	reachable       int  // see peers.View.Reachable
 	unanswering     int  // see peers.Set.Unanswering
-	changesInOrder  bool // as in membership
+	changesInOrder  bool // see peers.View.ChangesInOrder
 	meetsNodes      bool // this node has just joined, and heard of another node a moment ago
 }
 

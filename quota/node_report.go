@@ -241,11 +241,13 @@ func (e *entry) acceptGrant(now time.Duration, homeNode *peers.Peer, g *wire.Gra
 // takeTokens replaces the tokens of the entry with those of a new lease.
 func (e *entry) takeTokens(now time.Duration, g *wire.Grant, members *membership) {
 	since := max(0, now-sentAt(g.Seq)).Seconds()
-	e.bucket = bucket{g.Tokens + g.Rate*since - float64(e.admitted-g.Count), now}
+	usedSinceReport := float64(e.admitted - g.Count)
+	e.bucket = bucket{tokens: g.Tokens + g.Rate*since - usedSinceReport, filledAt: now}
 	e.isPrepaid = e.bucket.has(0) && e.limit.chargesAtHandover(g.Tokens)
 	e.size = float32(max(g.Tokens, float64(e.maxCost)) + g.Rate*2*members.period.Seconds())
 	e.fallbackTokens = float32(math.Floor(initialTokens(e.limit, members.Known)*g.Level + epsilon))
-	if e.limit.Hold == 0 && g.Level*e.limit.Burst >= float64(members.Known) { // the next request can't wait for a token
+	hasTokenPerNode := g.Level*e.limit.Burst >= float64(members.Known)
+	if e.limit.Hold == 0 && hasTokenPerNode { // without Hold, the next request cannot wait for a token
 		e.fallbackTokens = max(e.fallbackTokens, 1)
 	}
 	if g.Deny > 0 {

@@ -241,7 +241,8 @@ func (e *entry) describe(d *Decision, now time.Duration, cost int64, members *me
 		}
 		return
 	}
-	if d.Verdict == Allow { // count this request, even if it will not be reported
+	if d.Verdict == Allow {
+		// Remaining excludes the cost of this request, even if the request will not be reported.
 		d.Remaining = min(d.Remaining, max(0, int64(l.Burst)-cost))
 	}
 	if l.Rate <= 0 && !l.Monthly {

@@ -26,7 +26,7 @@ const (
 func (m ProtocolMismatch) Error() string { return string(m) }
 
 // detectMismatch recognizes another protocol by the first bytes that an endpoint sends.
-// Expected is an HTTP/2 frame if http2 is set, else an HTTP/1.1 response.
+// It expects an HTTP/2 frame if http2 is set, and an HTTP/1.1 response otherwise.
 func detectMismatch(first []byte, http2 bool) error {
 	const record, frame = 7, 9 // sizes of a TLS alert and of an HTTP/2 frame header
 	settings := len(first) >= frame &&

@@ -27,7 +27,7 @@ func systemAlias(ctx context.Context, name string) (string, error) {
 	return aliasAt(ctx, resolvers, name)
 }
 
-// A resolver asks DNS for the records of a name that have a type.
+// A resolver asks DNS for a name's records of the given type.
 type resolver func(ctx context.Context, name string, kind uint16) (*dns.Msg, error)
 
 // systemAnswer is the resolver that asks the system's name servers.

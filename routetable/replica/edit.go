@@ -157,8 +157,8 @@ func (p *PreparedEdit) Stamp() crdt.Stamp { return p.next.newest() }
 // Digest returns the digest that the table has after Commit.
 func (p *PreparedEdit) Digest() string { return p.next.contentDigest }
 
-// Table returns the table after Commit, compiled from the one in service; nil if the edit changes
-// nothing, or if its table is not to be served yet.
+// Table returns the table that Commit will produce, compiled from the one in service. It returns nil if the edit
+// changes nothing, or if the new table is not to be served yet.
 func (p *PreparedEdit) Table() *routetable.Table { return p.table }
 
 // Snapshot encodes the state after Commit for Restore.

@@ -32,9 +32,9 @@ type Inventory struct {
 	events uint64
 }
 
-// signals are what a container has got since it started.
+// signals records the signals that were sent to a container since it started.
 type signals struct {
-	sent      map[int]time.Time // by number, according to the engine's clock
+	sent      map[int]time.Time // when each signal number was last sent, by the engine's clock
 	isInDoubt bool              // events may have been lost since then, so the container may have started again
 }
 

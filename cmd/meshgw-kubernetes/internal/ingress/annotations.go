@@ -166,6 +166,7 @@ func guardNames() [3]string {
 	return [3]string{"auth-proxy-set-headers", "auth-tls-match-cn", "modsecurity-snippet"}
 }
 
+// guardReason returns why an annotation in guardNames is not translated. It is empty for any other annotation.
 func guardReason(annotation string) string {
 	switch annotation {
 	case "auth-proxy-set-headers":

@@ -114,7 +114,7 @@ func choose(nodes []*target, turn int, tried []*target) *target {
 }
 
 // load sends requests at a steady rate until ctx ends, and waits for the last responses.
-// into returns the tally for what clients notice at the time.
+// into returns the current tally, which counts what the clients notice.
 func (c *clients) load(ctx context.Context, rate int, tenant string, into func() *tally) {
 	interval := max(time.Nanosecond, time.Second/time.Duration(rate))
 	tick := time.NewTicker(interval)
@@ -124,13 +124,13 @@ func (c *clients) load(ctx context.Context, rate int, tenant string, into func()
 	slots := make(chan struct{}, maxInflight)
 	finish := context.WithoutCancel(ctx) // requests that were sent are not canceled
 	for {
-		waits := time.Now()
+		waitingSince := time.Now()
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
-		into().noteLate(time.Since(waits) - interval)
+		into().noteLate(time.Since(waitingSince) - interval)
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
