@@ -20,7 +20,7 @@ import (
 )
 
 // excused are the cases of h2spec that a node does not pass, each explained in
-// docs/reliability.md.
+// docs/stability.md.
 func excused(secure bool) []string {
 	if secure {
 		return nil
