@@ -18,14 +18,14 @@ var update = flag.Bool("update", false, "rewrite the parts of the docs that are 
 const reference = "../../docs/reference/commands.md"
 
 func TestTheReferenceHasEveryCommandWithItsFlags(t *testing.T) {
-	if err := docpage.Check(reference, "commands", commandTables(), *update); err != nil {
+	if err := docpage.Check(reference, "commands", commandSections(), *update); err != nil {
 		t.Error(err)
 	}
 }
 
-// commandTables lists all commands with their flags: first those that connect to a node,
-// whose common flags have a table of their own.
-func commandTables() string {
+// commandSections describes all commands with their flags. The commands that connect to a node come first,
+// and their common flags have a section of their own.
+func commandSections() string {
 	var online, offline []*cobra.Command
 	var visit func(cmd *cobra.Command)
 	visit = func(cmd *cobra.Command) {
@@ -47,39 +47,50 @@ func commandTables() string {
 	var common cobra.Command
 	addClientFlags(&common)
 	var b strings.Builder
-	b.WriteString("Commands that connect to a node:\n\n| Command | Flag | Description |\n| --- | --- | --- |\n")
+	b.WriteString("## Connection flags\n\nAll commands that connect to a node have these flags.\n")
+	writeFlags(&b, common.Flags(), nil)
+	b.WriteString("\n## Commands that connect to a node\n")
 	for _, cmd := range online {
-		writeCommand(&b, cmd, common.Flags())
+		writeCommand(&b, cmd)
+		writeFlags(&b, cmd.LocalFlags(), common.Flags())
 	}
-	b.WriteString("\nAll of them have these flags for the connection:\n\n| flag | |\n| --- | --- |\n")
-	common.Flags().VisitAll(func(f *pflag.Flag) {
-		name, usage := flagText(f)
-		fmt.Fprintf(&b, "| %s | %s |\n", name, usage)
-	})
-	b.WriteString("\nOther commands:\n\n| Command | Flag | Description |\n| --- | --- | --- |\n")
+	b.WriteString("\n## Other commands\n")
 	for _, cmd := range offline {
-		writeCommand(&b, cmd, common.Flags())
+		writeCommand(&b, cmd)
+		if cmd.Name() == "agent" {
+			b.WriteString("\nIts flags are the [node settings](../settings.md).\n")
+			continue
+		}
+		writeFlags(&b, cmd.LocalFlags(), nil)
 	}
-	b.WriteString("| `meshgw completion SHELL` | | Print a script that completes commands in bash, zsh, fish or powershell |\n")
+	b.WriteString("\n### `meshgw completion`\n\n")
+	b.WriteString("`meshgw completion SHELL`\n\nPrint a script that completes commands in bash, zsh, fish or powershell.\n")
 	return b.String()
 }
 
-func writeCommand(b *strings.Builder, cmd *cobra.Command, common *pflag.FlagSet) {
-	name := cmd.CommandPath()
+// writeCommand begins the section of a command. The heading leaves out the arguments,
+// so that links to it survive a new argument.
+func writeCommand(b *strings.Builder, cmd *cobra.Command) {
+	fmt.Fprintf(b, "\n### `%s`\n\n", cmd.CommandPath())
 	if _, args, ok := strings.Cut(cmd.Use, " "); ok {
-		name += " " + args
+		fmt.Fprintf(b, "`%s %s`\n\n", cmd.CommandPath(), args)
 	}
-	fmt.Fprintf(b, "| `%s` | | %s |\n", cell(name), cell(cmd.Short))
-	if cmd.Name() == "agent" {
-		b.WriteString("| | | all [settings](../settings.md) have a flag |\n")
-		return
-	}
-	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if (f.Name != "help" && common.Lookup(f.Name) == nil) || (common.Lookup("admin") != nil && cmd.Flags().Lookup("admin") == nil && f.Name != "help") {
-			name, usage := flagText(f)
-			fmt.Fprintf(b, "| | %s | %s |\n", name, usage)
+	fmt.Fprintf(b, "%s.\n", cmd.Short)
+}
+
+// writeFlags writes a table of the flags, if there are any. It leaves out the flags in except, which may be nil.
+func writeFlags(b *strings.Builder, flags, except *pflag.FlagSet) {
+	var rows strings.Builder
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Name == "help" || (except != nil && except.Lookup(f.Name) != nil) {
+			return
 		}
+		name, usage := flagText(f)
+		fmt.Fprintf(&rows, "| %s | %s |\n", name, usage)
 	})
+	if rows.Len() > 0 {
+		b.WriteString("\n| Flag | Description |\n| --- | --- |\n" + rows.String())
+	}
 }
 
 // flagText returns a flag with its value, and its help with the default.
