@@ -70,6 +70,25 @@ test('text that looks like a template or HTML stays text', async () => {
   assert.equal(html, '<div v-pre><p>&lt;name> has {{ .Name }}, :100: and ${VAR} {a=b}</p>\n</div>')
 })
 
+test('the cells of a table with descriptions have labels for phones, and those of a table of figures do not', async () => {
+  const md = await createMarkdownRenderer(docs, config.markdown)
+  const labels = (cell) => matches(md.render(`| \`key\` | Value |\n| - | - |\n| a | ${cell} |`), /data-label="(.*?)"/g)
+  assert.deepEqual(labels('A description that is too long for a narrow column.'), ['key', 'Value'])
+  assert.deepEqual(labels('42 MiB'), [])
+})
+
+// loadSearch loads the index as the browser does, which gets only the source of each function in the options.
+async function loadSearch() {
+  const index = await import(pathToFileURL(path.join(built, files.find((file) => file.includes('@localSearchIndex')))))
+  const { options, searchOptions } = config.themeConfig.search.options.miniSearch
+  const detach = (value) => (typeof value === 'function' ? new Function(`return ${value}`)() : value)
+  const send = (object) => Object.fromEntries(Object.entries(object).map(([key, value]) => [key, detach(value)]))
+  const fields = ['title', 'titles', 'text']
+  return MiniSearch.loadJSON(index.default, { fields, searchOptions: send(searchOptions), ...send(options) })
+}
+
+const search = await loadSearch()
+
 for (const [query, wanted] of [
   ['429', /\/(limits|troubleshooting)\.html/],
   ['websocket', /\/websocket-and-grpc\.html/],
@@ -79,10 +98,26 @@ for (const [query, wanted] of [
   ['real ip', /\/deploy\.html/],
   ['jwt', /\/authentication\.html/],
   ['max body size', /\/applications\.html/],
+  ['allowlist', /\/authentication\.html#ip-allow-lists/],
+  ['whitelist', /\/authentication\.html#ip-allow-lists/],
+  ['blacklist', /\/authentication\.html#ip-allow-lists/],
+  ['subpath', /\/rewrites\.html/],
+  ['subfolder', /\/rewrites\.html/],
+  ['ssl', /\/https\.html/],
+  ['ssl passthrough', /\/tcp\.html/],
+  ['self-signed', /\/https\.html/],
+  ['healthcheck', /\/health-checks\.html/],
+  ['throttle', /meshgw\/limits\.html/],
+  ['session affinity', /meshgw\/load-balancing\.html/],
+  ['ssl termination', /\/(https|tcp)\.html/],
+  ['zero downtime', /\/operate\.html/],
+  ['no_route', /\/troubleshooting\.html/],
+  ['proxy_pass', /\/nginx\.html/],
+  ['--trusted-proxies', /\/settings\.html#--trusted-proxies/],
+  ['MESHGW_DATA_DIR', /\/settings\.html#--data-dir/],
+  ['meshgw routes apply', /\/commands\.html#meshgw-routes-apply/],
 ]) {
-  test(`the right page is among the first three results for "${query}"`, async () => {
-    const index = await import(pathToFileURL(path.join(built, files.find((file) => file.includes('@localSearchIndex')))))
-    const search = MiniSearch.loadJSON(index.default, { fields: ['title', 'titles', 'text'], ...config.themeConfig.search.options.miniSearch })
+  test(`the right page is among the first three results for "${query}"`, () => {
     const results = search.search(query).slice(0, 3)
     assert.match(results.map((result) => result.id).join(' '), wanted)
   })

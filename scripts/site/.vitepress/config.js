@@ -5,6 +5,7 @@ import { defineConfig } from 'vitepress'
 
 import { gitHubMarkdown } from './markdown.js'
 import { docs, downloads, repository, root, site, sources } from './project.js'
+import { miniSearch } from './search.js'
 import { sidebar } from './sidebar.js'
 
 export default defineConfig({
@@ -30,24 +31,12 @@ export default defineConfig({
     sidebar: sidebar(),
     outline: [2, 3],
     editLink: { pattern: `${repository}/edit/main/docs/:path` },
-    search: {
-      provider: 'local',
-      options: {
-        detailedView: true,
-        // Fuzzy matching would find 421 and 499 in a search for 429.
-        miniSearch: { searchOptions: { combineWith: 'AND', prefix: true, fuzzy: false, boost: { title: 4, text: 2, titles: 1 } } },
-      },
-    },
+    search: { provider: 'local', options: { detailedView: true, miniSearch } },
   },
   vite: {
     // The pages are compiled to modules that import Vue, but docs/ has no node_modules.
     resolve: { alias: { vue: path.join(root, 'scripts/site/node_modules/vue') } },
     build: { chunkSizeWarningLimit: 4000 }, // The search index is large, but it is loaded only for a search.
-  },
-  transformPageData({ relativePath, frontmatter }) {
-    if (relativePath === 'settings.md') {
-      Object.assign(frontmatter, { aside: false, pageClass: 'wide-table' })
-    }
   },
   buildEnd({ outDir }) {
     for (const [address, file] of Object.entries(downloads)) {

@@ -7,6 +7,7 @@ export function gitHubMarkdown(md) {
   keepTextLiteral(md)
   rewriteLinks(md)
   markDiagrams(md)
+  md.core.ruler.push('label_cells', labelCells)
 }
 
 // VitePress compiles each page as a Vue template, in which {{ and <name> would be code.
@@ -54,4 +55,34 @@ function markDiagrams(md) {
     }
     return `<div class="diagram" data-source="${md.utils.escapeHtml(tokens[i].content)}"></div>`
   }
+}
+
+// A cell with more characters than this is too long for a column on a phone.
+const longCell = 30
+
+// labelCells gives each cell the title of its column, in tables that have descriptions.
+// On a phone, theme/style.css shows the rows of these tables as lists.
+function labelCells({ tokens }) {
+  let titles
+  let cells
+  for (const [i, token] of tokens.entries()) {
+    if (token.type === 'table_open') {
+      titles = []
+      cells = []
+    } else if (token.type === 'th_open') {
+      titles.push(plainText(tokens[i + 1]))
+    } else if (token.type === 'td_open') {
+      cells.push({ token, text: plainText(tokens[i + 1]) })
+    } else if (token.type === 'table_close' && hasDescriptions(titles, cells)) {
+      cells.forEach((cell, n) => cell.token.attrSet('data-label', titles[n % titles.length]))
+    }
+  }
+}
+
+function hasDescriptions(titles, cells) {
+  return titles.includes('Description') || cells.some((cell) => cell.text.length > longCell)
+}
+
+function plainText(inline) {
+  return inline.children.map((child) => child.content).join('')
 }
