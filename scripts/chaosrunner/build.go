@@ -12,7 +12,7 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
-// lastRelease, in place of a build tag, is the program of the last release.
+// lastRelease is used in place of a build tag to select the program of the last release.
 const lastRelease = "release"
 
 // builds are the programs that all scenarios use.
@@ -21,7 +21,7 @@ type builds struct {
 	paths  map[string]string // by tag
 }
 
-// binary builds meshgw with a build tag, or of the last release, once.
+// binary returns the path of meshgw with a build tag, or of the last release. It builds each program once.
 func (b *builds) binary(tag string) (string, error) {
 	if path := b.paths[tag]; path != "" {
 		return path, nil
@@ -51,7 +51,8 @@ func checkOut(file, dir string) (source string, err error) {
 	}
 	words := strings.Fields(string(list))
 	commit := words[len(words)-1]
-	archive, source := filepath.Join(dir, "release.tar"), filepath.Join(dir, "release")
+	archive := filepath.Join(dir, "release.tar")
+	source = filepath.Join(dir, "release")
 	if err := rig.Run("", "git", "archive", "-o", archive, commit); err != nil {
 		return "", fmt.Errorf("%w (a shallow clone lacks it: git fetch --unshallow)", err)
 	}

@@ -16,20 +16,76 @@ import (
 	"github.com/meshgw/meshgw/api"
 )
 
-// conditions are what can be said of the mesh. What they do is to return why they do not hold.
+// conditions returns the statements that a scenario can make about the mesh. Each returns an error if it does not hold.
 func conditions() map[string]verb {
 	return map[string]verb{
-		"whole":  {1, "whole NODE...", "each sees exactly these alive", (*scenarioRun).whole},
-		"equal":  {1, "equal NODE...", "all serve the same table", (*scenarioRun).equal},
-		"serves": {3, "serves PATH STATUS NODE...", "each answers so", (*scenarioRun).serves},
-		"out":    {3, "out ENDPOINT... at NODE...", "none of the nodes that are not frozen uses them", (*scenarioRun).isOut},
-		"usable": {3, "usable ENDPOINT... at NODE...", "all of the nodes do", (*scenarioRun).isUsable},
-		"metric": {4, "metric NODE NAME{LABELS} OP N [except LABEL...]", "the sum of the samples that begin with this text and have no LABEL; OP is <=, >= or ==", (*scenarioRun).metric},
-		"log":    {2, "log NODE TEXT", "a line of its log has it", (*scenarioRun).logged},
-		"ended":  {2, "ended NODE CODE", "the process, with that exit code", (*scenarioRun).hasEnded},
-		"knows":  {3, "knows NODE OTHER TEXT", "what it tells of the other has it", (*scenarioRun).knows},
-		"calm":   {1, "calm NODE...", "the doctor, asked there, finds nothing but requests that failed", (*scenarioRun).calm},
-		"load":   {4, "load NAME FIGURE OP N", "sent, failed, rejected (with 429), p50, p99, slowest, by:ENDPOINT, answer:STATUS, since the last count", (*scenarioRun).loadIs},
+		"whole": {
+			least: 1,
+			usage: "whole NODE...",
+			about: "each sees exactly these alive",
+			do:    (*scenarioRun).whole,
+		},
+		"equal": {
+			least: 1,
+			usage: "equal NODE...",
+			about: "all serve the same table",
+			do:    (*scenarioRun).equal,
+		},
+		"serves": {
+			least: 3,
+			usage: "serves PATH STATUS NODE...",
+			about: "each answers so",
+			do:    (*scenarioRun).serves,
+		},
+		"out": {
+			least: 3,
+			usage: "out ENDPOINT... at NODE...",
+			about: "none of the nodes that are not frozen uses them",
+			do:    (*scenarioRun).isOut,
+		},
+		"usable": {
+			least: 3,
+			usage: "usable ENDPOINT... at NODE...",
+			about: "all of the nodes do",
+			do:    (*scenarioRun).isUsable,
+		},
+		"metric": {
+			least: 4,
+			usage: "metric NODE NAME{LABELS} OP N [except LABEL...]",
+			about: "the sum of the samples that begin with this text and have no LABEL; OP is <=, >= or ==",
+			do:    (*scenarioRun).metric,
+		},
+		"log": {
+			least: 2,
+			usage: "log NODE TEXT",
+			about: "a line of its log has it",
+			do:    (*scenarioRun).logged,
+		},
+		"ended": {
+			least: 2,
+			usage: "ended NODE CODE",
+			about: "the process, with that exit code",
+			do:    (*scenarioRun).hasEnded,
+		},
+		"knows": {
+			least: 3,
+			usage: "knows NODE OTHER TEXT",
+			about: "what it tells of the other has it",
+			do:    (*scenarioRun).knows,
+		},
+		"calm": {
+			least: 1,
+			usage: "calm NODE...",
+			about: "the doctor, asked there, finds nothing but requests that failed",
+			do:    (*scenarioRun).calm,
+		},
+		"load": {
+			least: 4,
+			usage: "load NAME FIGURE OP N",
+			about: "sent, failed, rejected (with 429), p50, p99, slowest, " +
+				"by:ENDPOINT, answer:STATUS, since the last count",
+			do: (*scenarioRun).loadIs,
+		},
 	}
 }
 
@@ -49,7 +105,8 @@ func (w *scenarioRun) judge(words []string) error {
 	return nil
 }
 
-const look = 50 * time.Millisecond // between two judgements
+// look is the pause between two checks of a condition.
+const look = 50 * time.Millisecond
 
 // await waits until check finds no error, for a time that the scenario gives.
 func (w *scenarioRun) await(limit string, check func() error) error {
@@ -156,7 +213,10 @@ func (w *scenarioRun) endpointsAre(usable bool, words []string) error {
 		return errors.New("want ENDPOINTS at NODES")
 	}
 	urls := map[string]string{}
-	err := w.each(words[:at], func(m *machine) error { urls["http://"+m.http()] = m.name; return nil })
+	err := w.each(words[:at], func(m *machine) error {
+		urls["http://"+m.http()] = m.name
+		return nil
+	})
 	return errors.Join(err, w.each(words[at+1:], func(m *machine) error {
 		if m.frozen {
 			return nil
@@ -216,7 +276,7 @@ func (w *scenarioRun) sample(m *machine, prefix string, skipped []string) (sum f
 
 type answer struct {
 	status string // such as "200 OK"
-	reason string // if the gateway itself refused the request
+	reason string // the error code, if the gateway itself refused the request
 	body   string
 }
 
@@ -235,7 +295,12 @@ func get(ctx context.Context, url, token string) (answer, error) {
 		return answer{}, err
 	}
 	body, err := io.ReadAll(resp.Body)
-	return answer{resp.Status, resp.Header.Get("X-Meshgw-Error"), string(body)}, errors.Join(err, resp.Body.Close())
+	a := answer{
+		status: resp.Status,
+		reason: resp.Header.Get("X-Meshgw-Error"),
+		body:   string(body),
+	}
+	return a, errors.Join(err, resp.Body.Close())
 }
 
 func (w *scenarioRun) logged(words []string) error {
@@ -250,8 +315,9 @@ func (w *scenarioRun) knows(words []string) error {
 		if err != nil {
 			return err
 		}
+		text := strings.Join(words[2:], " ")
 		for _, other := range mesh.Members {
-			if other.Node.Name == words[1] && strings.Contains(fmt.Sprintf("%+v", other), strings.Join(words[2:], " ")) {
+			if other.Node.Name == words[1] && strings.Contains(fmt.Sprintf("%+v", other), text) {
 				return nil
 			}
 		}
@@ -285,11 +351,12 @@ func (w *scenarioRun) loadIs(words []string) error {
 	return compare(got, words[2], words[3])
 }
 
-// compare holds a figure to a bound: a number, or a duration in seconds.
+// compare checks a figure against a bound, which is a number or a duration. A duration counts in seconds.
 func compare(got float64, op, bound string) error {
 	want, err := strconv.ParseFloat(bound, 64)
 	if d, bad := time.ParseDuration(bound); bad == nil {
-		want, err = d.Seconds(), nil
+		want = d.Seconds()
+		err = nil
 	}
 	if err != nil {
 		return err

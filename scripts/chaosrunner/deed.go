@@ -11,17 +11,20 @@ import (
 	"time"
 )
 
-// deed is one thing that is done to a mesh under load, with what it cost the clients and
-// what told of it.
+// deed is one thing that is done to a mesh under load, with the requests that it has cost and the first
+// report of it.
 type deed struct {
 	name         string
 	began        time.Time
-	sent, failed int           // requests
-	firstReport  string        // the first line that did; empty = nobody had to be told
-	after        time.Duration // its time since the deed began
+	sent, failed int // requests
+
+	// firstReport is the doctor's first finding. It is empty if the scenario waited for no finding.
+	firstReport string
+	// after is the time from the start of the deed until firstReport.
+	after time.Duration
 }
 
-// begin ends the deed before, and begins another.
+// begin ends the previous deed, and begins a new deed.
 func (w *scenarioRun) begin(words []string) error {
 	w.endDeed()
 	if words[0] == "long" {
@@ -38,15 +41,16 @@ func (w *scenarioRun) endDeed() {
 	}
 }
 
-// charge puts requests down to the present deed.
+// charge adds requests to the current deed.
 func (w *scenarioRun) charge(c counts) {
 	if len(w.deeds) > 0 {
 		d := w.deeds[len(w.deeds)-1]
-		d.sent, d.failed = d.sent+c.sent, d.failed+c.failed
+		d.sent += c.sent
+		d.failed += c.failed
 	}
 }
 
-// printDeeds prints all of them.
+// printDeeds prints a table of all deeds.
 func (w *scenarioRun) printDeeds() {
 	if len(w.deeds) == 0 {
 		return
@@ -78,7 +82,8 @@ func (w *scenarioRun) told(words []string) error {
 		out, _ := w.typed(m, "meshgw doctor") // exits 1 with findings
 		for _, found := range findingLine.FindAllStringSubmatch(out, -1) {
 			if strings.Contains(found[1], strings.Join(words[2:], " ")) {
-				finding, next = found[1], found[2]
+				finding = found[1]
+				next = found[2]
 				return nil
 			}
 		}
@@ -90,29 +95,31 @@ func (w *scenarioRun) told(words []string) error {
 	return w.runSuggestion(m, finding, next)
 }
 
-// runSuggestion notes a finding, and types its command: it may say no, as doctor does, but has to
-// be understood.
+// runSuggestion records a finding, and runs its command. The command may exit with 1, as the doctor does, but
+// must not fail in any other way.
 func (w *scenarioRun) runSuggestion(at *machine, finding, next string) error {
 	if len(w.deeds) > 0 {
 		if d := w.deeds[len(w.deeds)-1]; d.firstReport == "" {
-			d.firstReport, d.after = "doctor: "+finding[:min(len(finding), longestTold)], time.Since(d.began)
+			d.firstReport = "doctor: " + finding[:min(len(finding), longestTold)]
+			d.after = time.Since(d.began)
 		}
 	}
 	w.measured("%s", finding)
 	if strings.HasPrefix(next, "meshgw remove ") || strings.HasPrefix(next, "serf force-leave ") {
-		return nil // for machines that are gone for good, but the scenario starts this one again
+		return nil // These commands are for machines that are gone for good, but the scenario starts the node again.
 	}
 	out, err := w.typed(at, next)
 	first, _, _ := strings.Cut(out, "\n")
 	w.measured("%s: %s", next, cmp.Or(first, "no output"))
-	if err != nil && !saysNo(err) && !strings.HasPrefix(next, "curl ") { // which fails as the endpoint does
+	mayFail := strings.HasPrefix(next, "curl ") // curl fails if the endpoint does
+	if err != nil && !saysNo(err) && !mayFail {
 		return fmt.Errorf("the command of the finding fails: %s: %w", next, err)
 	}
 	return nil
 }
 
-// calm reports what the doctor finds at nodes. It goes on telling for minutes of requests
-// that failed, which is past.
+// calm returns the doctor's findings at nodes as an error. It ignores failed requests and unusual traffic,
+// because the doctor reports them for minutes after the fault has ended.
 func (w *scenarioRun) calm(names []string) error {
 	return w.each(names, func(m *machine) error {
 		out, _ := w.typed(m, "meshgw doctor")

@@ -17,7 +17,7 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
-// What a node is deployed by: the pages and the files that its operator reads and copies.
+// The page and the files that an operator reads and copies to deploy a node.
 const (
 	deployPage   = "docs/own-ca.md"
 	settingsFile = "deploy/systemd/meshgw.yaml"
@@ -37,7 +37,8 @@ func (w *scenarioRun) deploy(words []string) error {
 		if err != nil {
 			return err
 		}
-		m.port, m.balanced = "80", "http://"+net.JoinHostPort(m.IP, "80")+"/ready"
+		m.port = "80"
+		m.balanced = "http://" + net.JoinHostPort(m.IP, "80") + "/ready"
 		if err := w.install(m, region); err != nil {
 			return fmt.Errorf("install %s: %w", name, err)
 		}
@@ -48,7 +49,7 @@ func (w *scenarioRun) deploy(words []string) error {
 	return w.startAll(a.names, w.script.bound(15*time.Second))
 }
 
-// makeOnce runs what the page has every mesh make once, on a machine that is no node.
+// makeOnce creates the mesh's keys and certificates with the page's commands, unless they exist.
 func (w *scenarioRun) makeOnce() error {
 	site := w.path("site")
 	if _, err := os.Stat(site); err == nil {
@@ -65,7 +66,8 @@ func (w *scenarioRun) makeOnce() error {
 		return err
 	}
 	cmd := exec.CommandContext(w.ctx, "sh", "-euc", block)
-	cmd.Dir, cmd.Env = site, w.environment()
+	cmd.Dir = site
+	cmd.Env = w.environment()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w: %s", deployPage, err, out)
 	}
@@ -81,7 +83,7 @@ func (w *scenarioRun) tools() error {
 	if err := os.Mkdir(w.path("bin"), 0o700); err != nil {
 		return err
 	}
-	for _, dir := range []string{"/etc/meshgw", "/var/lib/meshgw"} { // to mount over
+	for _, dir := range []string{"/etc/meshgw", "/var/lib/meshgw"} { // mount points
 		if err := os.Mkdir(dir, 0o755); err == nil {
 			w.undo = append(w.undo, func() { _ = os.Remove(dir) })
 		} else if !errors.Is(err, os.ErrExist) {
@@ -126,7 +128,8 @@ func (w *scenarioRun) install(m *machine, region string) error {
 		return err
 	}
 	text := strings.ReplaceAll(string(settings), "/eu-1", "/"+m.name)
-	text = strings.Replace(text, "{name: eu-1, region: eu}", fmt.Sprintf("{name: %s, region: %s}", m.name, region), 1)
+	identity := fmt.Sprintf("{name: %s, region: %s}", m.name, region)
+	text = strings.Replace(text, "{name: eu-1, region: eu}", identity, 1)
 	if !strings.Contains(text, "name: "+m.name+",") {
 		return fmt.Errorf("%s has another form: no name to replace", settingsFile)
 	}
@@ -137,10 +140,11 @@ func (w *scenarioRun) install(m *machine, region string) error {
 	if err != nil {
 		return err
 	}
-	var own []string // what is put into the node's own directories
+	var own []string // the commands that install files in the node's own directories
 	for line := range strings.Lines(block) {
 		if strings.HasPrefix(line, "install ") && regexp.MustCompile(` /(etc|var/lib)/meshgw/`).MatchString(line) {
-			line = strings.NewReplacer(" -o meshgw", "", " -g meshgw", "").Replace(line) // the drill has no users of its own
+			// The machines of a scenario have no user or group meshgw.
+			line = strings.NewReplacer(" -o meshgw", "", " -g meshgw", "").Replace(line)
 			own = append(own, strings.ReplaceAll(line, "eu-1", m.name))
 		}
 	}
@@ -151,7 +155,7 @@ func (w *scenarioRun) install(m *machine, region string) error {
 	return err
 }
 
-// unitCommand is how the unit starts a node.
+// unitCommand returns the command with which the systemd unit starts a node.
 func (w *scenarioRun) unitCommand(m *machine) ([]string, error) {
 	unit, err := os.ReadFile(unitFile)
 	if err != nil {
@@ -168,7 +172,12 @@ func (w *scenarioRun) unitCommand(m *machine) ([]string, error) {
 // that ip has made for it.
 func (w *scenarioRun) inside(m *machine, line string) []string {
 	var script strings.Builder
-	for from, to := range map[string]string{m.name + "/etc": "/etc/meshgw", m.name + "/var": "/var/lib/meshgw", "hosts": "/etc/hosts"} {
+	mounts := map[string]string{
+		m.name + "/etc": "/etc/meshgw",
+		m.name + "/var": "/var/lib/meshgw",
+		"hosts":         "/etc/hosts",
+	}
+	for from, to := range mounts {
 		fmt.Fprintf(&script, "mount --bind %s %s\n", w.path(from), to)
 	}
 	return []string{"env", "PATH=" + w.path("bin") + ":" + os.Getenv("PATH"), "sh", "-ec", script.String() + line}
@@ -178,7 +187,8 @@ func (w *scenarioRun) inside(m *machine, line string) []string {
 func (w *scenarioRun) typed(m *machine, line string) (printed string, err error) {
 	words := m.Command(w.inside(m, line)...)
 	cmd := exec.CommandContext(w.ctx, words[0], words[1:]...)
-	cmd.Dir, cmd.WaitDelay = w.path("site"), time.Second
+	cmd.Dir = w.path("site")
+	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()
 	printed = strings.TrimSpace(string(out))
 	if err != nil {
@@ -187,7 +197,7 @@ func (w *scenarioRun) typed(m *machine, line string) (printed string, err error)
 	return printed, err
 }
 
-// saysNo reports whether a command ended with exit code 1, as those of meshgw do that refuse.
+// saysNo reports whether a command ended with exit code 1, as a meshgw command does when it refuses.
 func saysNo(err error) bool {
 	exit, ended := errors.AsType[*exec.ExitError](err)
 	return ended && exit.ExitCode() == 1
@@ -199,15 +209,17 @@ func (w *scenarioRun) nameAll() error {
 	for _, m := range w.order {
 		lines = append(lines, m.IP+" "+m.name+".example.com")
 	}
-	// Written in place: those who have it mounted see the file, not its name.
+	// The file is written in place, because a bind mount would not follow a rename.
 	return os.WriteFile(w.path("hosts"), []byte(strings.Join(lines, "\n")+"\n"), 0o644)
 }
 
-// run types a command of a page at a node. The page has to have it: its words up to the
-// first that stands for something.
+// run types a command of a page at a node. The page must contain the command up to its first argument, such
+// as a file or a node.
 func (w *scenarioRun) run(words []string) error {
-	page, node, command := words[0], words[1], words[2:]
-	refused := command[0] == "!" // it has to exit 1
+	page := words[0]
+	node := words[1]
+	command := words[2:]
+	refused := command[0] == "!" // the command must exit with 1
 	if refused {
 		command = command[1:]
 	}
@@ -258,8 +270,8 @@ func (w *scenarioRun) shell(words []string) error {
 	return err
 }
 
-// renew gives a deployed node a new machine of the same address: nothing on its disk but
-// the keyring, as a copy of another node's.
+// renew gives a deployed node a new machine with the same address. Its data directory has only a copy of
+// another node's keyring.
 func (w *scenarioRun) renew(names []string) error {
 	return w.each(names, func(m *machine) error {
 		if m.Running() {
@@ -276,7 +288,10 @@ func (w *scenarioRun) renew(names []string) error {
 			if err := os.RemoveAll(w.path(m.name + "/var")); err != nil {
 				return err
 			}
-			return errors.Join(os.Mkdir(w.path(m.name+"/var"), 0o700), os.WriteFile(w.path(m.name+"/var/keyring.json"), ring, 0o600))
+			return errors.Join(
+				os.Mkdir(w.path(m.name+"/var"), 0o700),
+				os.WriteFile(w.path(m.name+"/var/keyring.json"), ring, 0o600),
+			)
 		}
 		return errors.New("no other node runs")
 	})

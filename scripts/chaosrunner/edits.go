@@ -38,8 +38,14 @@ func (w *scenarioRun) edits(words []string) error {
 		took = append(took, d)
 	}
 	slices.Sort(took)
-	p99 := took[(99*n+99)/100-1] // of a hundred, one may take longer
-	w.measured("%d edits, served by all after %v p50, %v p99, %v at most", n, took[n/2].Round(time.Millisecond), p99.Round(time.Millisecond), took[n-1].Round(time.Millisecond))
+	p99 := took[(99*n+99)/100-1] // one edit in a hundred may take longer
+	w.measured(
+		"%d edits, served by all after %v p50, %v p99, %v at most",
+		n,
+		took[n/2].Round(time.Millisecond),
+		p99.Round(time.Millisecond),
+		took[n-1].Round(time.Millisecond),
+	)
 	if bound := a.options["p99"]; bound != "" {
 		return compare(p99.Seconds(), "<=", bound)
 	}
@@ -49,7 +55,8 @@ func (w *scenarioRun) edits(words []string) error {
 // edit applies a table with a mark in it and returns how long it takes from the
 // answer until all serve it.
 func (w *scenarioRun) edit(at *machine, to []*machine, mark string) (time.Duration, error) {
-	doc := fmt.Sprintf("routes:\n  - {name: mark-%s, match: [{path: /mark/%s}], respond: {status: 200, body: %q}}\n", at.name, at.name, mark)
+	const format = "routes:\n  - {name: mark-%s, match: [{path: /mark/%s}], respond: {status: 200, body: %q}}\n"
+	doc := fmt.Sprintf(format, at.name, at.name, mark)
 	ctx, cancel := context.WithTimeout(w.ctx, 30*time.Second)
 	defer cancel()
 	if _, err := at.admin.Apply(ctx, []byte(doc), api.ApplyOptions{}); err != nil {

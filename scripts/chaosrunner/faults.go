@@ -18,7 +18,8 @@ import (
 
 // cut stops what some machines send to others, one way or both.
 func (w *scenarioRun) cut(words []string) error {
-	if len(words) != 3 || (words[1] != "->" && words[1] != "<->") {
+	hasArrow := len(words) == 3 && (words[1] == "->" || words[1] == "<->")
+	if !hasArrow {
 		return errors.New("want NAMES -> NAMES or NAMES <-> NAMES")
 	}
 	from, err := w.find(strings.Split(words[0], ",")...)

@@ -24,11 +24,11 @@ type load struct {
 	counts counts
 }
 
-// counts is what became of the requests of some time.
+// counts has the results of the requests of some period.
 type counts struct {
 	sent, failed int
-	rejected     int             // with status 429; they count as failed too
-	took         []time.Duration // of those that were answered 200
+	rejected     int             // requests that got 429; they count as failed too
+	took         []time.Duration // the durations of the requests that got 200
 	answers      map[string]int  // by status, or what went wrong
 	by           map[string]int  // 200s by endpoint
 }
@@ -37,7 +37,10 @@ func startLoad(nodes []*machine, rate int, method, path string, patience time.Du
 	l := new(load)
 	clients := &rig.Clients{
 		HTTP:   &http.Client{Timeout: patience, Transport: &http.Transport{MaxIdleConnsPerHost: 256}},
-		Method: method, Path: path, Rate: rate, Each: l.count,
+		Method: method,
+		Path:   path,
+		Rate:   rate,
+		Each:   l.count,
 	}
 	var targets []rig.Target
 	for _, m := range nodes {
@@ -57,7 +60,8 @@ func (l *load) count(a rig.Answer) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.counts.answers == nil {
-		l.counts.answers, l.counts.by = map[string]int{}, map[string]int{}
+		l.counts.answers = map[string]int{}
+		l.counts.by = map[string]int{}
 	}
 	l.counts.sent++
 	switch resp := a.Response; {
@@ -77,22 +81,24 @@ func (l *load) count(a rig.Answer) {
 	}
 }
 
-// short is the last part of an error.
+// short returns the last part of an error's text.
 func short(err error) string {
 	text := err.Error()
 	return text[strings.LastIndex(text, ": ")+1:]
 }
 
-// soFar is the counts since sinceLast was called.
+// soFar returns the counts since the last call of sinceLast.
 func (l *load) soFar() counts {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.counts
-	c.took, c.answers, c.by = slices.Sorted(slices.Values(c.took)), maps.Clone(c.answers), maps.Clone(c.by)
+	c.took = slices.Sorted(slices.Values(c.took))
+	c.answers = maps.Clone(c.answers)
+	c.by = maps.Clone(c.by)
 	return c
 }
 
-// sinceLast is the counts since it was called last.
+// sinceLast returns the counts since its last call, and resets them.
 func (l *load) sinceLast() counts {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -112,14 +118,21 @@ func (c counts) quantile(share float64) time.Duration {
 
 func (c counts) String() string {
 	ms := func(d time.Duration) time.Duration { return d.Round(100 * time.Microsecond) }
-	text := fmt.Sprintf("%d requests, %d failed, p50 %v, p99 %v, slowest %v", c.sent, c.failed, ms(c.quantile(0.5)), ms(c.quantile(0.99)), ms(c.quantile(1)))
+	text := fmt.Sprintf(
+		"%d requests, %d failed, p50 %v, p99 %v, slowest %v",
+		c.sent,
+		c.failed,
+		ms(c.quantile(0.5)),
+		ms(c.quantile(0.99)),
+		ms(c.quantile(1)),
+	)
 	if c.failed > 0 {
 		text += fmt.Sprintf("; %v", c.answers)
 	}
 	return text
 }
 
-// figure is what a scenario may demand of the counts.
+// figure returns the figure that a scenario calls by this name.
 func (c counts) figure(name string) (float64, error) {
 	switch name {
 	case "sent":

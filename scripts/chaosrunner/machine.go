@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	httpPort  = "8080" // of nodes and endpoints
+	httpPort  = "8080" // the port at which nodes and endpoints take requests
 	adminPort = "9901"
 )
 
@@ -27,19 +27,22 @@ const (
 type machine struct {
 	name string
 	rig.Host
-	*rig.Process // the last one; nil before the first start
+	*rig.Process // the latest process; nil before the first start
 
-	command  []string
-	admin    *api.Client // nil for an endpoint
-	log      string      // file
-	port     string      // for clients; empty = httpPort
-	balanced string      // URL that a load balancer asks whether it is ready; empty = the admin port's /readyz
-	frozen   bool
+	command []string
+	admin   *api.Client // nil for an endpoint
+	log     string      // the path of the log file
+	frozen  bool
+
+	// port is the port for clients. If it is empty, httpPort is used.
+	port string
+	// balanced is the URL of the load balancer's health check. If it is empty, the admin port's /readyz is used.
+	balanced string
 }
 
 func (m *machine) http() string { return net.JoinHostPort(m.IP, cmp.Or(m.port, httpPort)) }
 
-// launch starts the process and does not wait for it to be of use.
+// launch starts the process, and does not wait until it accepts connections.
 func (m *machine) launch() error {
 	if m.Running() {
 		return fmt.Errorf("%s runs already", m.name)
@@ -51,7 +54,8 @@ func (m *machine) launch() error {
 	defer func() { _ = log.Close() }()
 	words := m.Command(m.command...)
 	cmd := exec.Command(words[0], words[1:]...)
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout = log
+	cmd.Stderr = log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if m.Process, err = rig.Start(cmd); err != nil {
 		return fmt.Errorf("start %s: %w", m.name, err)
@@ -86,22 +90,42 @@ func (w *scenarioRun) status(m *machine) (s api.Status, err error) {
 	return m.admin.Status(ctx)
 }
 
-// nodeCommand is how a node is started.
+// nodeCommand returns the command that starts a node.
 func (w *scenarioRun) nodeCommand(m *machine, a args) ([]string, error) {
 	build, err := w.binary(a.options["build"])
 	if err != nil {
 		return nil, err
 	}
 	called := cmp.Or(a.options["name"], m.name)
-	cert, key := w.path(m.name+".pem"), w.path(m.name+"-key.pem")
-	if err := rig.Run("", build, "cert", "node", called, "--ca", w.path("ca.pem"), "--ca-key", w.path("ca-key.pem"), "--out", cert, "--out-key", key); err != nil {
+	cert := w.path(m.name + ".pem")
+	key := w.path(m.name + "-key.pem")
+	issue := []string{
+		"cert", "node", called,
+		"--ca", w.path("ca.pem"),
+		"--ca-key", w.path("ca-key.pem"),
+		"--out", cert,
+		"--out-key", key,
+	}
+	if err := rig.Run("", build, issue...); err != nil {
 		return nil, err
 	}
 	command := []string{
-		build, "agent", "--node", called, "--data-dir", w.path(m.name), "--allow-chaos",
-		"--admin", net.JoinHostPort(m.IP, adminPort), "--admin-tokens", w.path("tokens"), "--bind", m.IP + ":7946", "--keyring", w.path("keyring.json"),
-		"--mesh", m.IP + ":7443", "--mesh-ca", w.path("ca.pem"), "--mesh-cert", cert, "--mesh-key", key,
-		"--drain", "1s", "--drain-finish", "10s", "--access-log", "errors", "--log-format", "json",
+		build, "agent",
+		"--node", called,
+		"--data-dir", w.path(m.name),
+		"--allow-chaos",
+		"--admin", net.JoinHostPort(m.IP, adminPort),
+		"--admin-tokens", w.path("tokens"),
+		"--bind", m.IP + ":7946",
+		"--keyring", w.path("keyring.json"),
+		"--mesh", m.IP + ":7443",
+		"--mesh-ca", w.path("ca.pem"),
+		"--mesh-cert", cert,
+		"--mesh-key", key,
+		"--drain", "1s",
+		"--drain-finish", "10s",
+		"--access-log", "errors",
+		"--log-format", "json",
 	}
 	if region := a.options["region"]; region != "" {
 		command = append(command, "--region", region)
@@ -112,7 +136,7 @@ func (w *scenarioRun) nodeCommand(m *machine, a args) ([]string, error) {
 	return append(command, a.flags...), nil
 }
 
-// endpointCommand is how an endpoint is started.
+// endpointCommand returns the command that starts an endpoint.
 func (w *scenarioRun) endpointCommand(m *machine, a args) ([]string, error) {
 	hold, err := a.duration("hold", 0)
 	if err != nil {
@@ -130,5 +154,5 @@ func (m *machine) logContains(text string) error {
 	return err
 }
 
-// path is a file of the run.
+// path returns the path of a file in the run's directory.
 func (w *scenarioRun) path(name string) string { return filepath.Join(w.dir, name) }

@@ -71,7 +71,7 @@ func run(ctx context.Context, words []string, out io.Writer) int {
 	return playAll(ctx, out, scripts, *keep)
 }
 
-// checkTools reports what is missing to play.
+// checkTools returns an error if the machine lacks something that scenarios need.
 func checkTools() error {
 	if os.Geteuid() != 0 {
 		return errors.New("needs root, for network namespaces")

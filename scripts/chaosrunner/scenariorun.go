@@ -26,7 +26,7 @@ type scenarioRun struct {
 	lan      *rig.LAN
 	machines map[string]*machine
 	order    []*machine
-	seeds    []string // addresses that new nodes are told of
+	seeds    []string // the addresses that new nodes join
 	loads    map[string]*load
 	delays   map[string]*rig.Delay // by machine
 	undo     []func()
@@ -44,8 +44,14 @@ func play(ctx context.Context, out io.Writer, s *script, programs *builds, keep 
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	w := &scenarioRun{
-		ctx: ctx, out: out, dir: dir, script: s, builds: programs,
-		machines: map[string]*machine{}, loads: map[string]*load{}, delays: map[string]*rig.Delay{},
+		ctx:      ctx,
+		out:      out,
+		dir:      dir,
+		script:   s,
+		builds:   programs,
+		machines: map[string]*machine{},
+		loads:    map[string]*load{},
+		delays:   map[string]*rig.Delay{},
 	}
 	defer func() {
 		cancel()
@@ -101,7 +107,8 @@ func (w *scenarioRun) prepare() (err error) {
 	if err := rig.Run("", build, "keygen", "--keyring", w.path("keyring.json")); err != nil {
 		return err
 	}
-	if err := rig.Run("", build, "cert", "ca", "--out", w.path("ca.pem"), "--out-key", w.path("ca-key.pem")); err != nil {
+	err = rig.Run("", build, "cert", "ca", "--out", w.path("ca.pem"), "--out-key", w.path("ca-key.pem"))
+	if err != nil {
 		return err
 	}
 	if err := os.WriteFile(w.path("tokens"), []byte("chaos write "+adminToken+"\n"), 0o600); err != nil {
@@ -129,7 +136,7 @@ func (w *scenarioRun) add(name string, a args, command func(*machine, args) ([]s
 	return m, nil
 }
 
-// addNode is add, of a node.
+// addNode is like add, but makes a node with a client for its admin port.
 func (w *scenarioRun) addNode(name string, a args) (*machine, error) {
 	m, err := w.add(name, a, w.nodeCommand)
 	if err != nil {
@@ -178,7 +185,7 @@ func (w *scenarioRun) find(names ...string) (all []*machine, err error) {
 	return all, nil
 }
 
-// end takes everything away.
+// end stops all loads and processes, and removes the network.
 func (w *scenarioRun) end() {
 	for _, l := range w.loads {
 		l.stop()

@@ -21,12 +21,13 @@ type script struct {
 	about string // its first line: what is broken, and what must hold
 	steps []step
 	files map[string]string
-	slack int // by which its waits may be longer
+	slack int // the factor by which its waits may be longer
 }
 
 // shorten leaves out the deeds that are marked as long.
 func (s *script) shorten() {
-	kept, skips := []step{}, false
+	kept := []step{}
+	skips := false
 	for _, st := range s.steps {
 		if len(st.words) > 1 && st.words[0] == "deed" {
 			skips = st.words[1] == "long"
@@ -38,14 +39,14 @@ func (s *script) shorten() {
 	s.steps = kept
 }
 
-// bound is how long what is to take d may take.
+// bound returns a time limit, multiplied by the script's slack.
 func (s *script) bound(d time.Duration) time.Duration { return d * time.Duration(max(1, s.slack)) }
 
 // step is one line of a script.
 type step struct {
 	number int
 	text   string
-	words  []string // none: the text is a remark
+	words  []string // empty if the text is a remark
 }
 
 // readScripts reads the scenarios of these names, or all of dir if there are none.
@@ -57,7 +58,8 @@ func readScripts(dir string, names []string) (all []*script, err error) {
 	}
 	for _, name := range names {
 		s, bad := readScript(dir, name)
-		all, err = append(all, s), errors.Join(err, bad)
+		all = append(all, s)
+		err = errors.Join(err, bad)
 	}
 	return all, err
 }
@@ -103,7 +105,7 @@ func parseScript(name string, data []byte) (*script, error) {
 	return s, nil
 }
 
-// check reports what of a step can be known to be wrong before it is taken.
+// check returns the errors of a step that can be found without running it.
 func (s step) check(known map[string]verb) error {
 	v, err := verbOf("step", known, s.words)
 	if err != nil || !strings.HasSuffix(v.usage, "CONDITION") {
@@ -117,7 +119,7 @@ func (s step) check(known map[string]verb) error {
 	return err
 }
 
-// verbOf finds the first of words among known ones. The others have to be enough for it.
+// verbOf looks up the verb in the first word, and checks that it has enough arguments.
 func verbOf(kind string, known map[string]verb, words []string) (verb, error) {
 	v, ok := known[words[0]]
 	switch {
@@ -166,7 +168,7 @@ func parseArgs(words []string) args {
 	return a
 }
 
-// duration is an option, or otherwise where it is not given.
+// duration returns the value of an option, or otherwise if the option is not given.
 func (a args) duration(option string, otherwise time.Duration) (time.Duration, error) {
 	if text := a.options[option]; text != "" {
 		return time.ParseDuration(text)

@@ -14,8 +14,8 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
-// arrival is between two of them: a thousand at once are a burst of thousands of
-// requests, which is another thing to measure.
+// arrival is the pause between the connections of two slow clients. A thousand clients at once would be a burst
+// of thousands of requests, which is a different test.
 const arrival = 5 * time.Millisecond
 
 // slowClients opens connections to a node: half send a request at a byte a

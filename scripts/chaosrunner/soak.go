@@ -12,9 +12,12 @@ import (
 // soak is a scenario without an end: rounds of faults drawn from a seed, each
 // followed by what must hold once they are over.
 func soak(length time.Duration, seed uint64) *script {
-	nodes, endpoints := "a b c d e f", "one two three"
+	nodes := "a b c d e f"
+	endpoints := "one two three"
+	nodeList := strings.ReplaceAll(nodes, " ", ",")
 	s := &script{
-		name: "soak", about: fmt.Sprintf("%v of random faults under load, seed %d.", length, seed),
+		name:  "soak",
+		about: fmt.Sprintf("%v of random faults under load, seed %d.", length, seed),
 		files: map[string]string{"routes.yaml": `
 upstreams:
   - name: orders
@@ -24,8 +27,15 @@ routes:
   - {name: orders, upstream: orders}
 `},
 	}
-	s.add("node "+nodes+" --profile local", "endpoint "+endpoints, "apply a routes.yaml --wait all",
-		"within 15s whole "+nodes, "load clients to="+strings.ReplaceAll(nodes, " ", ",")+" rate=100", "sleep 5s", "count clients")
+	s.add(
+		"node "+nodes+" --profile local",
+		"endpoint "+endpoints,
+		"apply a routes.yaml --wait all",
+		"within 15s whole "+nodes,
+		"load clients to="+nodeList+" rate=100",
+		"sleep 5s",
+		"count clients",
+	)
 	r := rand.New(rand.NewPCG(seed, 0))
 	ended := time.Duration(0)
 	for round := 1; ended < length; round++ {
@@ -35,13 +45,23 @@ routes:
 		s.add(fmt.Sprintf("sleep %v", lasts), "count clients")
 		s.add(mend...)
 		at := strings.Fields(nodes)[r.IntN(6)]
-		s.add("within 25s whole "+nodes, "within 10s equal "+nodes, fmt.Sprintf("edits 3 at=%s to=%s p99=3s", at, strings.ReplaceAll(nodes, " ", ",")),
-			"within 90s usable "+endpoints+" at "+nodes, "count clients", "sleep 3s", "require load clients failed <= 0")
+		s.add(
+			"within 25s whole "+nodes,
+			"within 10s equal "+nodes,
+			fmt.Sprintf("edits 3 at=%s to=%s p99=3s", at, nodeList),
+			"within 90s usable "+endpoints+" at "+nodes,
+			"count clients",
+			"sleep 3s",
+			"require load clients failed <= 0",
+		)
 		for node := range strings.FieldsSeq(nodes) {
-			s.add("require metric "+node+" go_goroutines <= 2000", "require metric "+node+" process_open_fds <= 1000",
-				"require metric "+node+" process_resident_memory_bytes <= 500000000")
+			s.add(
+				"require metric "+node+" go_goroutines <= 2000",
+				"require metric "+node+" process_open_fds <= 1000",
+				"require metric "+node+" process_resident_memory_bytes <= 500000000",
+			)
 		}
-		ended += lasts + 16*time.Second // as a round takes, about
+		ended += lasts + 16*time.Second // about as long as a round takes
 	}
 	s.add("end clients", "require serves / 200 "+nodes)
 	return s
@@ -83,7 +103,9 @@ func draw(r *rand.Rand, nodes, endpoints []string) (faults, mend []string, lasts
 		if verb == "stop" {
 			verb = "kill"
 		}
-		if touched[verb] || (verb == "kill" && touched["freeze"]) || (verb == "freeze" && touched["kill"]) {
+		killsAfterFreeze := verb == "kill" && touched["freeze"]
+		freezesAfterKill := verb == "freeze" && touched["kill"]
+		if touched[verb] || killsAfterFreeze || freezesAfterKill {
 			continue
 		}
 		touched[verb] = true

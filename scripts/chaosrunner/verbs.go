@@ -22,48 +22,224 @@ import (
 
 // verb is a kind of step.
 type verb struct {
-	least        int // words that it needs
-	usage, about string
-	do           func(*scenarioRun, []string) error
+	least int // the number of arguments that the verb needs
+	usage string
+	about string
+	do    func(*scenarioRun, []string) error
 }
 
 func verbs() map[string]verb {
 	return map[string]verb{
-		"node":           {1, "node NAME... [region=R] [disk=SIZE] [build=TAG|release] [name=N] [--FLAG...]", "nodes, up once they serve", (*scenarioRun).node},
-		"launch":         {1, "launch NAME [as node]", "a node, not waited for", (*scenarioRun).launchNode},
-		"endpoint":       {1, "endpoint NAME... [hold=50ms]", "HTTP servers that say their name", (*scenarioRun).endpoint},
-		"apply":          {2, "apply NODE FILE... [--FLAG...]", "routes of files below, by meshgw routes apply", (*scenarioRun).apply},
-		"meshgw":         {2, "meshgw NODE ARGS...", "a command against a node", (*scenarioRun).meshgw},
-		"edits":          {1, "edits N at=NODE to=NODES [p99=2s]", "edits one after the other, measured until all serve each", (*scenarioRun).edits},
-		"load":           {1, "load NAME to=NODES rate=N [method=GET] [path=/] [timeout=20s]", "requests, as behind a load balancer", (*scenarioRun).load},
-		"count":          {1, "count LOAD", "what became of it since the last count", (*scenarioRun).count},
-		"end":            {1, "end LOAD", "ends it", (*scenarioRun).endLoad},
-		"slow-clients":   {1, "slow-clients NODE count=N", "clients that send a byte a second, or read none", (*scenarioRun).slowClients},
-		"sleep":          {1, "sleep D", "", (*scenarioRun).sleep},
-		"kill":           {1, "kill NAME...", "kill -9, all at once", (*scenarioRun).kill},
-		"stop":           {1, "stop NODE...", "as an operator does; the exit code has to be 0", (*scenarioRun).stop},
-		"start":          {1, "start NAME... [within=1s] [build=TAG|release]", "again, until each answers", (*scenarioRun).start},
-		"freeze":         {1, "freeze NAME...", "SIGSTOP", (*scenarioRun).freeze},
-		"thaw":           {0, "thaw", "SIGCONT, to all that are frozen", (*scenarioRun).thaw},
-		"freeze-checker": {1, "freeze-checker ENDPOINT", "SIGSTOP, to a node that checks it", (*scenarioRun).freezeChecker},
-		"cut":            {3, "cut NAMES -> NAMES, or <->", "what the first send to the second", (*scenarioRun).cut},
-		"lose":           {2, "lose PERCENT NAME... [of=udp]", "of what arrives there", (*scenarioRun).lose},
-		"delay":          {1, "delay NAME... by=80ms", "all that they send", (*scenarioRun).delay},
-		"heal":           {0, "heal", "ends cuts, losses and delays", (*scenarioRun).heal},
-		"clock":          {2, "clock NODE OFFSET", "has its wall clock wrong by that", (*scenarioRun).clock},
-		"fill":           {1, "fill NODE", "its disk, which has to have a size", (*scenarioRun).fill},
-		"empty":          {1, "empty NODE", "what fill wrote", (*scenarioRun).empty},
-		"fds":            {2, "fds NODE N", "file descriptors that it may open", (*scenarioRun).fds},
-		"hang":           {1, "hang ENDPOINT...", "takes requests and never answers, but its check; again to end it", (*scenarioRun).hang},
-		"deploy":         {1, "deploy NODE...", "nodes by the commands and files of docs/own-ca.md; REGION-N in their region", (*scenarioRun).deploy},
-		"run":            {3, "run PAGE NODE [!] COMMAND", "a command of a page of docs, as typed at the node; with ! it has to say no", (*scenarioRun).run},
-		"shell":          {2, "shell NODE COMMAND", "any other command, at the node", (*scenarioRun).shell},
-		"renew":          {1, "renew NODE...", "another machine for a node that was deployed: an empty disk, and the keyring as it is now", (*scenarioRun).renew},
-		"deed":           {1, "deed TEXT", "begins what is told at the end: requests that failed, who told of it; \"long\" before it: not with --short", (*scenarioRun).begin},
-		"told":           {3, "told D NODE TEXT", "the doctor there finds it in time, and the command that it names works", (*scenarioRun).told},
-		"within":         {2, "within D CONDITION", "waits for it, that long at most", (*scenarioRun).within},
-		"always":         {2, "always D CONDITION", "it has to hold all that time", (*scenarioRun).always},
-		"require":        {1, "require CONDITION", "it has to hold now", (*scenarioRun).judge},
+		"node": {
+			least: 1,
+			usage: "node NAME... [region=R] [disk=SIZE] [build=TAG|release] [name=N] [--FLAG...]",
+			about: "nodes, up once they serve",
+			do:    (*scenarioRun).node,
+		},
+		"launch": {
+			least: 1,
+			usage: "launch NAME [as node]",
+			about: "a node, not waited for",
+			do:    (*scenarioRun).launchNode,
+		},
+		"endpoint": {
+			least: 1,
+			usage: "endpoint NAME... [hold=50ms]",
+			about: "HTTP servers that say their name",
+			do:    (*scenarioRun).endpoint,
+		},
+		"apply": {
+			least: 2,
+			usage: "apply NODE FILE... [--FLAG...]",
+			about: "routes of files below, by meshgw routes apply",
+			do:    (*scenarioRun).apply,
+		},
+		"meshgw": {
+			least: 2,
+			usage: "meshgw NODE ARGS...",
+			about: "a command against a node",
+			do:    (*scenarioRun).meshgw,
+		},
+		"edits": {
+			least: 1,
+			usage: "edits N at=NODE to=NODES [p99=2s]",
+			about: "edits one after the other, measured until all serve each",
+			do:    (*scenarioRun).edits,
+		},
+		"load": {
+			least: 1,
+			usage: "load NAME to=NODES rate=N [method=GET] [path=/] [timeout=20s]",
+			about: "requests, as behind a load balancer",
+			do:    (*scenarioRun).load,
+		},
+		"count": {
+			least: 1,
+			usage: "count LOAD",
+			about: "what became of it since the last count",
+			do:    (*scenarioRun).count,
+		},
+		"end": {
+			least: 1,
+			usage: "end LOAD",
+			about: "ends it",
+			do:    (*scenarioRun).endLoad,
+		},
+		"slow-clients": {
+			least: 1,
+			usage: "slow-clients NODE count=N",
+			about: "clients that send a byte a second, or read none",
+			do:    (*scenarioRun).slowClients,
+		},
+		"sleep": {
+			least: 1,
+			usage: "sleep D",
+			do:    (*scenarioRun).sleep,
+		},
+		"kill": {
+			least: 1,
+			usage: "kill NAME...",
+			about: "kill -9, all at once",
+			do:    (*scenarioRun).kill,
+		},
+		"stop": {
+			least: 1,
+			usage: "stop NODE...",
+			about: "as an operator does; the exit code has to be 0",
+			do:    (*scenarioRun).stop,
+		},
+		"start": {
+			least: 1,
+			usage: "start NAME... [within=1s] [build=TAG|release]",
+			about: "again, until each answers",
+			do:    (*scenarioRun).start,
+		},
+		"freeze": {
+			least: 1,
+			usage: "freeze NAME...",
+			about: "SIGSTOP",
+			do:    (*scenarioRun).freeze,
+		},
+		"thaw": {
+			least: 0,
+			usage: "thaw",
+			about: "SIGCONT, to all that are frozen",
+			do:    (*scenarioRun).thaw,
+		},
+		"freeze-checker": {
+			least: 1,
+			usage: "freeze-checker ENDPOINT",
+			about: "SIGSTOP, to a node that checks it",
+			do:    (*scenarioRun).freezeChecker,
+		},
+		"cut": {
+			least: 3,
+			usage: "cut NAMES -> NAMES, or <->",
+			about: "what the first send to the second",
+			do:    (*scenarioRun).cut,
+		},
+		"lose": {
+			least: 2,
+			usage: "lose PERCENT NAME... [of=udp]",
+			about: "of what arrives there",
+			do:    (*scenarioRun).lose,
+		},
+		"delay": {
+			least: 1,
+			usage: "delay NAME... by=80ms",
+			about: "all that they send",
+			do:    (*scenarioRun).delay,
+		},
+		"heal": {
+			least: 0,
+			usage: "heal",
+			about: "ends cuts, losses and delays",
+			do:    (*scenarioRun).heal,
+		},
+		"clock": {
+			least: 2,
+			usage: "clock NODE OFFSET",
+			about: "has its wall clock wrong by that",
+			do:    (*scenarioRun).clock,
+		},
+		"fill": {
+			least: 1,
+			usage: "fill NODE",
+			about: "its disk, which has to have a size",
+			do:    (*scenarioRun).fill,
+		},
+		"empty": {
+			least: 1,
+			usage: "empty NODE",
+			about: "what fill wrote",
+			do:    (*scenarioRun).empty,
+		},
+		"fds": {
+			least: 2,
+			usage: "fds NODE N",
+			about: "file descriptors that it may open",
+			do:    (*scenarioRun).fds,
+		},
+		"hang": {
+			least: 1,
+			usage: "hang ENDPOINT...",
+			about: "takes requests and never answers, but its check; again to end it",
+			do:    (*scenarioRun).hang,
+		},
+		"deploy": {
+			least: 1,
+			usage: "deploy NODE...",
+			about: "nodes by the commands and files of docs/own-ca.md; REGION-N in their region",
+			do:    (*scenarioRun).deploy,
+		},
+		"run": {
+			least: 3,
+			usage: "run PAGE NODE [!] COMMAND",
+			about: "a command of a page of docs, as typed at the node; with ! it has to say no",
+			do:    (*scenarioRun).run,
+		},
+		"shell": {
+			least: 2,
+			usage: "shell NODE COMMAND",
+			about: "any other command, at the node",
+			do:    (*scenarioRun).shell,
+		},
+		"renew": {
+			least: 1,
+			usage: "renew NODE...",
+			about: "another machine for a node that was deployed: an empty disk, and the keyring as it is now",
+			do:    (*scenarioRun).renew,
+		},
+		"deed": {
+			least: 1,
+			usage: "deed TEXT",
+			about: "begins what is told at the end: requests that failed, who told of it; " +
+				"\"long\" before it: not with --short",
+			do: (*scenarioRun).begin,
+		},
+		"told": {
+			least: 3,
+			usage: "told D NODE TEXT",
+			about: "the doctor there finds it in time, and the command that it names works",
+			do:    (*scenarioRun).told,
+		},
+		"within": {
+			least: 2,
+			usage: "within D CONDITION",
+			about: "waits for it, that long at most",
+			do:    (*scenarioRun).within,
+		},
+		"always": {
+			least: 2,
+			usage: "always D CONDITION",
+			about: "it has to hold all that time",
+			do:    (*scenarioRun).always,
+		},
+		"require": {
+			least: 1,
+			usage: "require CONDITION",
+			about: "it has to hold now",
+			do:    (*scenarioRun).judge,
+		},
 	}
 }
 
@@ -116,12 +292,16 @@ func (w *scenarioRun) start(words []string) error {
 	if err != nil {
 		return err
 	}
-	if tag, given := a.options["build"]; given { // none: the program of now
+	if tag, given := a.options["build"]; given { // an empty tag selects the current program
 		build, err := w.binary(tag)
 		if err != nil {
 			return err
 		}
-		if err := w.each(a.names, func(m *machine) error { m.command[0] = build; return nil }); err != nil {
+		err = w.each(a.names, func(m *machine) error {
+			m.command[0] = build
+			return nil
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -136,7 +316,8 @@ func (w *scenarioRun) startAll(names []string, limit time.Duration) error {
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, max(limit, 10*time.Second))
 	defer cancel()
-	errs, took := make([]error, len(all)), make([]time.Duration, len(all))
+	errs := make([]error, len(all))
+	took := make([]time.Duration, len(all))
 	began := time.Now()
 	for _, m := range all {
 		if err := m.launch(); err != nil {
@@ -162,7 +343,7 @@ func (w *scenarioRun) startAll(names []string, limit time.Duration) error {
 	return nil
 }
 
-// file writes one of the scenario's files, addresses put in, and returns its path.
+// file writes one of the scenario's files with the machines' addresses filled in, and returns its path.
 func (w *scenarioRun) file(name string) (string, error) {
 	var unknown error
 	text := os.Expand(w.script.files[name], func(name string) string {
@@ -222,7 +403,8 @@ func (w *scenarioRun) command(words []string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, build, append(words[1:], "--admin", "http://"+m.IP+":"+adminPort, "--token", adminToken)...)
+	arguments := append(words[1:], "--admin", "http://"+m.IP+":"+adminPort, "--token", adminToken)
+	cmd := exec.CommandContext(ctx, build, arguments...)
 	out, err := cmd.CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }
@@ -238,7 +420,9 @@ func (w *scenarioRun) load(words []string) error {
 	if err := errors.Join(err, unclear); err != nil {
 		return err
 	}
-	w.loads[a.names[0]] = startLoad(nodes, rate, cmp.Or(a.options["method"], "GET"), cmp.Or(a.options["path"], "/"), patience)
+	method := cmp.Or(a.options["method"], "GET")
+	path := cmp.Or(a.options["path"], "/")
+	w.loads[a.names[0]] = startLoad(nodes, rate, method, path, patience)
 	return nil
 }
 
@@ -318,8 +502,8 @@ func (w *scenarioRun) freezeChecker(words []string) error {
 	return errors.New("nobody checks it")
 }
 
-// checkerOf is a machine that says in s that the endpoint of that URL is up; empty
-// where none does.
+// checkerOf returns a node whose health check finds the endpoint at url to be up, according to s. The result is
+// empty if there is no such node.
 func (w *scenarioRun) checkerOf(url string, s api.Status) string {
 	for _, u := range s.Upstreams {
 		for _, e := range u.Endpoints {
