@@ -79,11 +79,53 @@ func conditions() map[string]verb {
 			about: "the doctor, asked there, finds nothing but requests that failed",
 			do:    (*scenarioRun).calm,
 		},
+		"green": {
+			least: 1,
+			usage: "green NODE...",
+			about: "the doctor, asked there, exits with 0",
+			do:    (*scenarioRun).green,
+		},
+		"doctor": {
+			least: 2,
+			usage: "doctor NODE TEXT",
+			about: "a line of the doctor's report has the text",
+			do:    (*scenarioRun).doctorSays,
+		},
+		"ready": {
+			least: 1,
+			usage: "ready NODE...",
+			about: "/readyz succeeds at each",
+			do:    (*scenarioRun).ready,
+		},
+		"stored": {
+			least: 2,
+			usage: "stored N NODE...",
+			about: "each has exactly N stored tenants",
+			do:    (*scenarioRun).stored,
+		},
+		"key": {
+			least: 4,
+			usage: "key TENANTS PATH in|STATUS NODE...",
+			about: "each node admits the key of each tenant, or rejects it with the status",
+			do:    (*scenarioRun).keyGets,
+		},
+		"admitted": {
+			least: 4,
+			usage: "admitted TENANT total|D OP N",
+			about: "the tenant's requests that reached an endpoint, in total or in the busiest period of D",
+			do:    (*scenarioRun).admittedIs,
+		},
+		"usage": {
+			least: 5,
+			usage: "usage TENANTS LIMIT OP N NODE...",
+			about: "the differences between the usage and the admitted requests, added up over the tenants",
+			do:    (*scenarioRun).usageIs,
+		},
 		"load": {
 			least: 4,
 			usage: "load NAME FIGURE OP N",
-			about: "sent, failed, rejected (with 429), p50, p99, slowest, " +
-				"by:ENDPOINT, answer:STATUS, since the last count",
+			about: "sent, failed, failed%, rejected (with 429), dropped (other failures than those of endpoints), " +
+				"p50, p99, slowest, by:ENDPOINT, answer:STATUS, since the last count",
 			do: (*scenarioRun).loadIs,
 		},
 	}
@@ -201,6 +243,18 @@ func (w *scenarioRun) serves(words []string) error {
 			return fmt.Errorf("%s answers %s %s", m.name, a.status, a.reason)
 		}
 		return nil
+	})
+}
+
+func (w *scenarioRun) ready(names []string) error {
+	return w.each(names, func(m *machine) error {
+		ctx, cancel := context.WithTimeout(w.ctx, 2*time.Second)
+		defer cancel()
+		a, err := get(ctx, "http://"+m.IP+":"+adminPort+"/readyz", "")
+		if err == nil && a.status != "200 OK" {
+			err = fmt.Errorf("%s is not ready: %s", m.name, a.body)
+		}
+		return err
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
@@ -25,7 +26,8 @@ const (
 )
 
 // deploy sets up nodes as docs/own-ca.md has it, by its own commands and files. Each has
-// /etc/meshgw and /var/lib/meshgw of its own, and finds the others by name.
+// /etc/meshgw and /var/lib/meshgw of its own, and finds the others by name. With admin=open, a node's admin port
+// is open to the network and needs a token. With join=none, its settings name no other node.
 func (w *scenarioRun) deploy(words []string) error {
 	a := parseArgs(words)
 	if err := errors.Join(w.makeOnce(), w.nameAll()); err != nil {
@@ -33,13 +35,19 @@ func (w *scenarioRun) deploy(words []string) error {
 	}
 	for _, name := range a.names {
 		region, _, _ := strings.Cut(name, "-")
-		m, err := w.add(name, a, func(m *machine, _ args) ([]string, error) { return w.unitCommand(m) })
+		m, err := w.add(name, a, w.unitCommand)
 		if err != nil {
 			return err
 		}
 		m.port = "80"
-		m.balanced = "http://" + net.JoinHostPort(m.IP, "80") + "/ready"
-		if err := w.install(m, region); err != nil {
+		if a.options["admin"] == "open" {
+			if m.admin, err = api.New(net.JoinHostPort(m.IP, adminPort), adminToken, nil); err != nil {
+				return err
+			}
+		} else {
+			m.balanced = "http://" + net.JoinHostPort(m.IP, "80") + "/ready"
+		}
+		if err := w.install(m, region, a); err != nil {
 			return fmt.Errorf("install %s: %w", name, err)
 		}
 	}
@@ -116,8 +124,11 @@ func shellBlock(page, heading string) (string, error) {
 	return block, nil
 }
 
+// joinSetting matches the line of the settings file that names other nodes.
+var joinSetting = regexp.MustCompile(`(?m)^ +join: .*\n`)
+
 // install puts the files of a node where the page's own commands put them.
-func (w *scenarioRun) install(m *machine, region string) error {
+func (w *scenarioRun) install(m *machine, region string, a args) error {
 	for _, dir := range []string{"etc", "var"} {
 		if err := os.MkdirAll(w.path(m.name+"/"+dir), 0o755); err != nil {
 			return err
@@ -132,6 +143,12 @@ func (w *scenarioRun) install(m *machine, region string) error {
 	text = strings.Replace(text, "{name: eu-1, region: eu}", identity, 1)
 	if !strings.Contains(text, "name: "+m.name+",") {
 		return fmt.Errorf("%s has another form: no name to replace", settingsFile)
+	}
+	if a.options["join"] == "none" {
+		if !joinSetting.MatchString(text) {
+			return fmt.Errorf("%s has another form: no join to remove", settingsFile)
+		}
+		text = joinSetting.ReplaceAllString(text, "")
 	}
 	if err := os.WriteFile(w.path("site/meshgw.yaml"), []byte(text), 0o600); err != nil {
 		return err
@@ -156,7 +173,7 @@ func (w *scenarioRun) install(m *machine, region string) error {
 }
 
 // unitCommand returns the command with which the systemd unit starts a node.
-func (w *scenarioRun) unitCommand(m *machine) ([]string, error) {
+func (w *scenarioRun) unitCommand(m *machine, a args) ([]string, error) {
 	unit, err := os.ReadFile(unitFile)
 	if err != nil {
 		return nil, err
@@ -165,7 +182,11 @@ func (w *scenarioRun) unitCommand(m *machine) ([]string, error) {
 	if start == nil {
 		return nil, fmt.Errorf("%s starts no meshgw", unitFile)
 	}
-	return w.inside(m, "exec "+string(start[1])), nil
+	line := "exec " + string(start[1])
+	if a.options["admin"] == "open" {
+		line += " --admin :" + adminPort + " --admin-tokens " + w.path("tokens")
+	}
+	return w.inside(m, line), nil
 }
 
 // inside returns the command that runs a line of shell at a machine, in a mount namespace
@@ -213,8 +234,7 @@ func (w *scenarioRun) nameAll() error {
 	return os.WriteFile(w.path("hosts"), []byte(strings.Join(lines, "\n")+"\n"), 0o644)
 }
 
-// run types a command of a page at a node. The page must contain the command up to its first argument, such
-// as a file or a node.
+// run types a command of a page at a node, and checks its exit code.
 func (w *scenarioRun) run(words []string) error {
 	page := words[0]
 	node := words[1]
@@ -227,29 +247,7 @@ func (w *scenarioRun) run(words []string) error {
 	if err != nil {
 		return err
 	}
-	text, err := os.ReadFile(filepath.Join("docs", page))
-	if err != nil {
-		return err
-	}
-	fixed := command
-	if i := slices.IndexFunc(fixed, func(word string) bool {
-		return !regexp.MustCompile(`^[a-z-]+$`).MatchString(word) || w.machines[word] != nil
-	}); i >= 0 {
-		fixed = fixed[:i]
-	}
-	if !strings.Contains(string(text), strings.Join(fixed, " ")) {
-		return fmt.Errorf("docs/%s has no %q", page, strings.Join(fixed, " "))
-	}
-	if command, err = w.withFiles(command); err != nil {
-		return err
-	}
-	line := os.Expand(strings.Join(command, " "), func(name string) string {
-		if m := w.machines[name]; m != nil {
-			return m.IP
-		}
-		return "$" + name
-	})
-	out, err := w.typed(m, line)
+	out, err := w.typedFromPage(page, m, command)
 	switch {
 	case refused && err == nil:
 		return fmt.Errorf("it was done: %s", out)
@@ -259,6 +257,34 @@ func (w *scenarioRun) run(words []string) error {
 	}
 	w.measured("%s", out[strings.LastIndexByte(out, '\n')+1:])
 	return nil
+}
+
+// typedFromPage is like typed, but the page must contain the command up to its first argument, such as a file or a
+// node.
+func (w *scenarioRun) typedFromPage(page string, m *machine, command []string) (printed string, err error) {
+	text, err := os.ReadFile(filepath.Join("docs", page))
+	if err != nil {
+		return "", err
+	}
+	fixed := command
+	if i := slices.IndexFunc(fixed, func(word string) bool {
+		return !regexp.MustCompile(`^[a-z-]+$`).MatchString(word) || w.machines[word] != nil
+	}); i >= 0 {
+		fixed = fixed[:i]
+	}
+	if !strings.Contains(string(text), strings.Join(fixed, " ")) {
+		return "", fmt.Errorf("docs/%s has no %q", page, strings.Join(fixed, " "))
+	}
+	if command, err = w.withFiles(command); err != nil {
+		return "", err
+	}
+	line := os.Expand(strings.Join(command, " "), func(name string) string {
+		if m := w.machines[name]; m != nil {
+			return m.IP
+		}
+		return "$" + name
+	})
+	return w.typed(m, line)
 }
 
 // shell types at a node what no page has, such as an operator's own mistakes.

@@ -4,6 +4,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -18,7 +19,12 @@ import (
 
 // load is clients that send requests to nodes through a load balancer.
 type load struct {
-	stop func()
+	client  *http.Client
+	method  string
+	path    string
+	rate    int
+	nodes   []*machine
+	clients *rig.Clients // nil unless the load is running
 
 	mu     sync.Mutex // guards counts
 	counts counts
@@ -28,31 +34,38 @@ type load struct {
 type counts struct {
 	sent, failed int
 	rejected     int             // requests that got 429; they count as failed too
+	dropped      int             // failed requests that got neither 429 nor the response of an endpoint
 	took         []time.Duration // the durations of the requests that got 200
 	answers      map[string]int  // by status, or what went wrong
 	by           map[string]int  // 200s by endpoint
 }
 
-func startLoad(nodes []*machine, rate int, method, path string, patience time.Duration) *load {
-	l := new(load)
-	clients := &rig.Clients{
-		HTTP:   &http.Client{Timeout: patience, Transport: &http.Transport{MaxIdleConnsPerHost: 256}},
-		Method: method,
-		Path:   path,
-		Rate:   rate,
+// start begins to send requests.
+func (l *load) start() {
+	l.clients = &rig.Clients{
+		HTTP:   l.client,
+		Method: l.method,
+		Path:   l.path,
+		Rate:   l.rate,
 		Each:   l.count,
 	}
 	var targets []rig.Target
-	for _, m := range nodes {
+	for _, m := range l.nodes {
 		t := rig.Target{Name: m.name, URL: "http://" + m.http()}
-		if len(nodes) > 1 {
+		if len(l.nodes) > 1 {
 			t.Ready = cmp.Or(m.balanced, "http://"+net.JoinHostPort(m.IP, adminPort)+"/readyz")
 		}
 		targets = append(targets, t)
 	}
-	clients.Start(targets...)
-	l.stop = sync.OnceFunc(clients.Stop)
-	return l
+	l.clients.Start(targets...)
+}
+
+// stop ends the requests of a running load, and waits for the last responses.
+func (l *load) stop() {
+	if l.clients != nil {
+		l.clients.Stop()
+		l.clients = nil
+	}
 }
 
 // count counts what became of one request.
@@ -67,10 +80,13 @@ func (l *load) count(a rig.Answer) {
 	switch resp := a.Response; {
 	case a.Err != nil:
 		l.counts.failed++
+		l.counts.dropped++
 		l.counts.answers[short(a.Err)]++
 	case resp.StatusCode != http.StatusOK:
 		if resp.StatusCode == http.StatusTooManyRequests {
 			l.counts.rejected++
+		} else if !isFromEndpoint(resp) {
+			l.counts.dropped++
 		}
 		l.counts.failed++
 		l.counts.answers[strings.TrimSpace(fmt.Sprint(resp.StatusCode, " ", resp.Header.Get("X-Meshgw-Error")))]++
@@ -139,6 +155,13 @@ func (c counts) figure(name string) (float64, error) {
 		return float64(c.sent), nil
 	case "failed":
 		return float64(c.failed), nil
+	case "failed%":
+		if c.sent == 0 {
+			return 0, errors.New("no request was sent")
+		}
+		return 100 * float64(c.failed) / float64(c.sent), nil
+	case "dropped":
+		return float64(c.dropped), nil
 	case "rejected":
 		return float64(c.rejected), nil
 	case "p50":

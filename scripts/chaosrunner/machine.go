@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -142,7 +143,11 @@ func (w *scenarioRun) endpointCommand(m *machine, a args) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return rig.Endpoint{Addr: m.http(), Name: m.name, Hold: hold}.Command()
+	failEvery, err := strconv.ParseUint(cmp.Or(a.options["fail-every"], "0"), 10, 64)
+	if err != nil {
+		return nil, err
+	}
+	return rig.Endpoint{Addr: m.http(), Name: m.name, Hold: hold, FailEvery: failEvery}.Command()
 }
 
 // logContains reports whether the log of m has a line with text.

@@ -31,6 +31,10 @@ type scenarioRun struct {
 	delays   map[string]*rig.Delay // by machine
 	undo     []func()
 	deeds    []*deed
+
+	keys         map[string]string // the API key of each tenant that the scenario has made
+	ledger       ledger
+	serviceCount int // set by the step "services"
 }
 
 const adminToken = "chaos-chaos-chaos-chaos-chaos-chaos"
@@ -52,6 +56,7 @@ func play(ctx context.Context, out io.Writer, s *script, programs *builds, keep 
 		machines: map[string]*machine{},
 		loads:    map[string]*load{},
 		delays:   map[string]*rig.Delay{},
+		keys:     map[string]string{},
 	}
 	defer func() {
 		cancel()

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -44,7 +45,7 @@ func verbs() map[string]verb {
 		},
 		"endpoint": {
 			least: 1,
-			usage: "endpoint NAME... [hold=50ms]",
+			usage: "endpoint NAME... [hold=50ms] [fail-every=N]",
 			about: "HTTP servers that say their name",
 			do:    (*scenarioRun).endpoint,
 		},
@@ -68,9 +69,15 @@ func verbs() map[string]verb {
 		},
 		"load": {
 			least: 1,
-			usage: "load NAME to=NODES rate=N [method=GET] [path=/] [timeout=20s]",
+			usage: "load NAME to=NODES rate=N [method=GET] [path=/] [timeout=20s] [tenants=PATTERN]",
 			about: "requests, as behind a load balancer",
 			do:    (*scenarioRun).load,
+		},
+		"balance": {
+			least: 1,
+			usage: "balance NODE...",
+			about: "adds the nodes to the load balancer of every load",
+			do:    (*scenarioRun).balance,
 		},
 		"count": {
 			least: 1,
@@ -185,9 +192,33 @@ func verbs() map[string]verb {
 			about: "takes requests and never answers, but its check; again to end it",
 			do:    (*scenarioRun).hang,
 		},
+		"break": {
+			least: 1,
+			usage: "break ENDPOINT...",
+			about: "answers 500, but passes its check; again to end it",
+			do:    (*scenarioRun).breakEndpoints,
+		},
+		"services": {
+			least: 2,
+			usage: "services FILE N",
+			about: "repeats the lines of the file that have {n}; in a path of tenants, {n} is any service",
+			do:    (*scenarioRun).services,
+		},
+		"customers": {
+			least: 3,
+			usage: "customers FILE count=N plans=PLANS",
+			about: "a file to import, with the tenants customer-1 to customer-N",
+			do:    (*scenarioRun).customers,
+		},
+		"signup": {
+			least: 3,
+			usage: "signup NODE PLAN TENANT...",
+			about: "tenants with a key named ci, by the commands of docs/sell-an-api.md",
+			do:    (*scenarioRun).signUp,
+		},
 		"deploy": {
 			least: 1,
-			usage: "deploy NODE...",
+			usage: "deploy NODE... [admin=open] [join=none]",
 			about: "nodes by the commands and files of docs/own-ca.md; REGION-N in their region",
 			do:    (*scenarioRun).deploy,
 		},
@@ -422,7 +453,38 @@ func (w *scenarioRun) load(words []string) error {
 	}
 	method := cmp.Or(a.options["method"], "GET")
 	path := cmp.Or(a.options["path"], "/")
-	w.loads[a.names[0]] = startLoad(nodes, rate, method, path, patience)
+	transport := &http.Transport{MaxIdleConnsPerHost: 256}
+	l := &load{
+		client: &http.Client{Timeout: patience, Transport: transport},
+		method: method,
+		path:   path,
+		rate:   rate,
+		nodes:  nodes,
+	}
+	if pattern := a.options["tenants"]; pattern != "" {
+		if l.client.Transport, err = w.newCrowd(pattern, transport); err != nil {
+			return err
+		}
+	}
+	l.start()
+	w.loads[a.names[0]] = l
+	return nil
+}
+
+// balance adds nodes to every running load. A load pauses until its requests in progress have ended.
+func (w *scenarioRun) balance(names []string) error {
+	added, err := w.find(names...)
+	if err != nil {
+		return err
+	}
+	for _, l := range w.loads {
+		if l.clients == nil {
+			continue
+		}
+		l.stop()
+		l.nodes = append(l.nodes, added...)
+		l.start()
+	}
 	return nil
 }
 
@@ -522,6 +584,10 @@ func (w *scenarioRun) checkerOf(url string, s api.Status) string {
 
 func (w *scenarioRun) hang(words []string) error {
 	return w.each(words, func(m *machine) error { return m.Signal(syscall.SIGUSR1) })
+}
+
+func (w *scenarioRun) breakEndpoints(words []string) error {
+	return w.each(words, func(m *machine) error { return m.Signal(syscall.SIGUSR2) })
 }
 
 func (w *scenarioRun) thaw([]string) error {

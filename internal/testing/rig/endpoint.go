@@ -14,12 +14,16 @@ import (
 
 // An Endpoint is an HTTP server in a process of its own, so that it can be killed and frozen.
 // It answers each request with its method and path, and its name in x-endpoint. After SIGUSR1
-// it answers only health checks, at /healthz, until the next SIGUSR1.
+// it answers only health checks, at /healthz, until the next SIGUSR1. Likewise, SIGUSR2 makes it
+// answer 500 to all requests but health checks.
 type Endpoint struct {
 	Addr string        // host and port; port 0 picks a free one
 	Name string        // may be empty
 	Hold time.Duration // before each answer but those to health checks
 	Seen string        // file that gets a line for each request; empty = none
+
+	// FailEvery makes one request in so many get 500. Health checks are exempt. Zero means that none fails.
+	FailEvery uint64
 }
 
 // LargePath is a path whose answers are larger than the buffers on their way.
@@ -54,6 +58,19 @@ func ServeEndpoint() {
 	os.Exit(1)
 }
 
+// toggledBy returns a flag that changes whenever the process gets a signal.
+func toggledBy(s os.Signal) *atomic.Bool {
+	flag := new(atomic.Bool)
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, s)
+	go func() {
+		for range signals {
+			flag.Store(!flag.Load())
+		}
+	}()
+	return flag
+}
+
 func (e Endpoint) serve() error {
 	var seen *os.File
 	if e.Seen != "" {
@@ -62,14 +79,9 @@ func (e Endpoint) serve() error {
 			return err
 		}
 	}
-	var hangs atomic.Bool
-	told := make(chan os.Signal, 1)
-	signal.Notify(told, syscall.SIGUSR1)
-	go func() {
-		for range told {
-			hangs.Store(!hangs.Load())
-		}
-	}()
+	hangs := toggledBy(syscall.SIGUSR1)
+	isBroken := toggledBy(syscall.SIGUSR2)
+	var requests atomic.Uint64
 	ln, err := net.Listen("tcp", e.Addr)
 	if err != nil {
 		return err
@@ -79,14 +91,18 @@ func (e Endpoint) serve() error {
 		if seen != nil {
 			_, _ = fmt.Fprintln(seen, r.Method, r.RequestURI)
 		}
+		w.Header().Set("x-endpoint", e.Name)
 		if r.URL.Path != "/healthz" {
 			if hangs.Load() {
 				<-r.Context().Done()
 				return
 			}
 			time.Sleep(e.Hold)
+			isUnlucky := e.FailEvery > 0 && requests.Add(1)%e.FailEvery == 0
+			if isUnlucky || isBroken.Load() {
+				w.WriteHeader(http.StatusInternalServerError)
+			}
 		}
-		w.Header().Set("x-endpoint", e.Name)
 		_, _ = fmt.Fprintf(w, "%s %s\n", r.Method, r.URL.Path)
 		if r.URL.Path == LargePath {
 			_, _ = w.Write(make([]byte, 64<<10))
