@@ -175,6 +175,32 @@ func TestAChangeIsNotBlamedForTroubleThatBeganAtAnotherTime(t *testing.T) {
 	})
 }
 
+func TestAChangeOfManyQuietRoutesIsBlamedOnlyIfTheyFailAtOnce(t *testing.T) {
+	t.Parallel()
+	for pause, want := range map[time.Duration]bool{0: true, 10 * time.Second: false, 24 * time.Second: false} {
+		for seed := range uint64(3) {
+			var routes []*simulatedRoute
+			for i := range 200 {
+				name := fmt.Sprint("service-", i)
+				routes = append(routes, &simulatedRoute{name: name, upstream: name, rate: 1, failed: 0.002})
+			}
+			m := newSimulatedMesh(seed, 6, routes...)
+			m.pass(time.Minute)
+			m.change(trend.Change{}, routes...)
+			m.pass(pause)
+			for _, r := range routes {
+				r.failed = 0.33
+			}
+			m.pass(20 * time.Second)
+			found := m.problems()
+			isBlamed := slices.ContainsFunc(found, func(f api.Finding) bool { return f.Next == "meshgw routes undo 2@a" })
+			if len(found) == 0 || isBlamed != want {
+				t.Errorf("errors after %v, seed %d: %d problems, and the change is blamed: %t", pause, seed, len(found), isBlamed)
+			}
+		}
+	}
+}
+
 func TestOnlyTheLatestOccurrenceOfAMistakeIsBlamed(t *testing.T) {
 	m, r := steadyRoute()
 	for _, step := range []struct {

@@ -42,7 +42,27 @@ func (r Survey) collectShares() []*routeShares {
 	for _, route := range all {
 		route.harm, _ = route.Harm()
 	}
+	dropLateBlames(all)
 	return all
+}
+
+// dropLateBlames clears the blame of each change whose routes began to fail only some time after it.
+func dropLateBlames(routes []*routeShares) {
+	harms := map[string][]trend.Harm{} // by version
+	for _, route := range routes {
+		if route.isBlamed(trend.Failed) {
+			harms[route.harm.Version] = append(harms[route.harm.Version], route.harm)
+		}
+	}
+	isLate := map[string]bool{}
+	for version, all := range harms {
+		isLate[version] = trend.FailedLater(all)
+	}
+	for _, route := range routes {
+		if route.isBlamed(trend.Failed) && isLate[route.harm.Version] {
+			route.harm = trend.Harm{}
+		}
+	}
 }
 
 func (s *routeShares) add(node string, t *trend.Route) {

@@ -25,6 +25,7 @@ type Effect struct {
 	After   Tally `json:"after,omitzero"`
 	Current Tally `json:"current,omitzero"` // the end of After: at most a minute, and nothing before a later change
 	Prompt  Tally `json:"prompt,omitzero"`  // After, but only of the kinds that began with the change
+	Onset   Tally `json:"onset,omitzero"`   // the start of After, without the slot of the change
 
 	// The requests of the route, and the rejected requests without a route, in the time of Current. A scanner's
 	// requests would look like a loss when it leaves, so Routed has no rejected requests.
@@ -63,6 +64,7 @@ func (e *Effect) merge(o *Effect) {
 	e.After.Add(o.After)
 	e.Current.Add(o.Current)
 	e.Prompt.Add(o.Prompt)
+	e.Onset.Add(o.Onset)
 	e.Routed.add(o.Routed)
 	e.Unrouted.add(o.Unrouted)
 	e.LossVariance += o.LossVariance
@@ -95,6 +97,7 @@ func (t *Tracker) effects(now time.Time, line, unrouted *timeline, changes []Cha
 			Before:  line.between(past, at),
 			After:   line.since(at),
 			Current: line.since(current),
+			Onset:   line.between(at+1, at+1+onset),
 		}
 		for _, kind := range [...]Kind{Failed, Rejected, Slow} {
 			if line.beganAt(at, kind, e.Current.Share(kind)) {
@@ -190,6 +193,16 @@ func (h Harm) IsIntended() bool {
 		return h.Deletes
 	}
 	return h.Kind == Rejected && (h.OnlyTenants || h.RemovesKeys)
+}
+
+// FailedLater reports whether some routes, taken together, still worked just after the change that is blamed for their
+// server errors. A quiet route has too few requests at each node to show that by itself.
+func FailedLater(harms []Harm) bool {
+	var failed Volume
+	for _, h := range harms {
+		failed.add(Volume{Got: float64(h.Onset[Failed]), Expected: float64(h.Onset[All]) * h.Share})
+	}
+	return failed.Expected >= 2*MinRequests && failed.Got < failed.Expected/3
 }
 
 // Harm returns the newest change with which the route's current trouble began, if there is such a change.

@@ -15,6 +15,7 @@ const ChangeWindow = 10 * time.Minute
 
 // The lengths of windows, in slots.
 const (
+	onset  = int(6 * time.Second / SlotLength)
 	moment = int(20 * time.Second / SlotLength)
 	minute = int(time.Minute / SlotLength)
 	period = 5 * minute
