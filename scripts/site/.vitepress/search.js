@@ -39,6 +39,7 @@ const synonyms = [
   [/change the settings|changing routes/, 'hot reload'],
   [/stop or restart|without (losing|failed) requests/, 'graceful shutdown zero downtime'],
   [/failover between|live nodes|mesh of three/, 'high availability ha'],
+  [/behaviour under faults/, 'reliability'],
   [/\btraces\b/, 'tracing'],
   [/status page/, 'dashboard stats ui'],
   [/\bkubernetes\b/, 'k8s'],
