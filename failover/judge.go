@@ -102,6 +102,7 @@ type RegionJudge struct {
 	fault        Fault
 	recovery     tally // the requests since a failing region last did badly
 	isRecovering bool
+	failsChecks  bool // no endpoint passed its health check when RecordChecks was last called
 	// delay keeps requests away from the region for a while after it has recovered.
 	delay penalty
 	// bar keeps requests from being moved to the region after moved requests have failed there.
@@ -143,6 +144,18 @@ func (j *RegionJudge) RecordMoved(client uint64, r Result) {
 	if r != ResultNone {
 		evidenceAt(&j.moved).count(client, r.increment())
 	}
+}
+
+// RecordChecks notes whether any endpoint of the region passes its health check. A check that fails and then passes
+// has seen a repair, so it ends the verdict. Probes could take minutes to do that on a quiet upstream.
+func (j *RegionJudge) RecordChecks(now time.Time, anyPasses bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	isRepaired := j.failsChecks && anyPasses
+	if isRepaired && j.fault != NoFault {
+		j.beginRecovery(now)
+	}
+	j.failsChecks = !anyPasses
 }
 
 func (r Result) increment() uint64 {
@@ -222,9 +235,7 @@ func (j *RegionJudge) judgeOwn(now time.Time, own *evidence, s JudgeSettings) {
 	switch {
 	case j.fault != NoFault:
 		if j.hasRecovered(now, own, batch, percent/2) {
-			j.clear()
-			j.isRecovering = true
-			j.delay.until = now.Add(j.delay.length)
+			j.beginRecovery(now)
 		}
 	case !batch.isEmpty() && own.extendStreak(now, batch, percent):
 		j.convict(now, FaultErrors)
@@ -237,6 +248,13 @@ func (j *RegionJudge) convict(now time.Time, fault Fault) {
 	j.fault = fault
 	j.recovery = tally{}
 	j.delay.escalate(now, holdDown)
+}
+
+// beginRecovery ends the verdict, and starts the delay after which the traffic returns. The caller holds j.mu.
+func (j *RegionJudge) beginRecovery(now time.Time) {
+	j.clear()
+	j.isRecovering = true
+	j.delay.until = now.Add(j.delay.length)
 }
 
 // hangs reports whether next to none of many requests have been answered for longer than the response timeout.

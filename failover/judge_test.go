@@ -197,6 +197,36 @@ func TestOnlySuccessEndsAVerdict(t *testing.T) {
 	}
 }
 
+func TestAHealthCheckEndsAVerdictOnlyIfItHasFailedBefore(t *testing.T) {
+	h := newHearing(80)
+	h.RecordChecks(h.now, false) // an earlier outage says nothing about this one
+	h.RecordChecks(h.now, true)
+	h.run(100, time.Minute, h.all(failover.ResultError, 1), isFailing)
+	for _, passes := range []bool{true, false, false} {
+		h.RecordChecks(h.now, passes)
+		if h.run(0, time.Minute, nil, isNotFailing) >= 0 {
+			t.Fatalf("the verdict ended after a check whose result was %t", passes)
+		}
+	}
+	h.RecordChecks(h.now, true)
+	if h.run(0, time.Second, nil, isNotFailing) < 0 {
+		t.Error("the verdict stays although the check passes again")
+	}
+}
+
+func TestAFlappingHealthCheckDoublesTheDelay(t *testing.T) {
+	h := newHearing(80)
+	for _, want := range []time.Duration{30 * time.Second, time.Minute, 2 * time.Minute} {
+		h.run(100, time.Minute, h.all(failover.ResultError, 1), isFailing)
+		h.RecordChecks(h.now, false)
+		h.RecordChecks(h.now, true)
+		got := h.run(0, time.Hour, nil, func(j failover.Judgement) bool { return j.Withheld < 1 })
+		if got.Round(time.Second) != want {
+			t.Errorf("the traffic began to return after %v, want %v", got, want)
+		}
+	}
+}
+
 func TestEachRelapseDoublesTheDelay(t *testing.T) {
 	h := newHearing(80)
 	delay := func() time.Duration {

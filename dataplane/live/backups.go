@@ -30,8 +30,12 @@ func (u *Upstream) isServedByBackup(region string) bool {
 // works reports whether an endpoint is in service or has not been checked yet, and accepted the last connection. A failed
 // connection counts at once, so that requests do not fail while the breaker or the health check still collects failures.
 func works(e *endpoint.Endpoint) bool {
-	mayGetRequests := e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0
-	return mayGetRequests && e.State.HasNotFailed() && !e.CannotConnect()
+	return mayGetRequests(e) && e.State.HasNotFailed() && !e.CannotConnect()
+}
+
+// mayGetRequests reports whether an endpoint would get requests if it were healthy.
+func mayGetRequests(e *endpoint.Endpoint) bool {
+	return e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0
 }
 
 // WithIdleBackups returns the tried endpoints together with the idle backups. It does not modify tried.

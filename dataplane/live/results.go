@@ -88,8 +88,18 @@ func (u *Upstream) judgeRegion(now time.Time, region string) (*regionResults, fa
 	if u.isServedByBackup(region) {
 		results.judge.Acquit()
 	}
+	results.judge.RecordChecks(now, u.passesChecks(region))
 	settings := failover.JudgeSettings{ErrorPercent: u.ErrorPercent, ResponseTimeout: u.Timeouts.Response}
 	return results, results.judge.Judge(now, settings)
+}
+
+// passesChecks reports whether an ordinary endpoint of a region passes its health check, or has no check.
+func (u *Upstream) passesChecks(region string) bool {
+	return slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {
+		isOrdinaryThere := e.Address.Backup == 0 && e.State.Region() == region
+		hasPassed := !e.State.FailsChecks() && !e.State.IsNew()
+		return isOrdinaryThere && mayGetRequests(e) && hasPassed
+	})
 }
 
 // hasNewFault takes the latest results into account, and reports whether they have changed the verdict on this node's

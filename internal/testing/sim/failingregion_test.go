@@ -152,6 +152,27 @@ func TestARegionThatAnswers500LosesItsTrafficAndGetsItBack(t *testing.T) {
 	}
 }
 
+// The errors of the last resort make eu a failing region. No request tests it after the repair.
+func TestAQuietUpstreamReturnsToARegionWhoseHealthCheckPassesAgain(t *testing.T) {
+	for _, via := range []string{"mesh", "direct"} {
+		t.Run("via "+via, func(t *testing.T) {
+			setVia := func(u *routetable.Upstream) { u.Failover.Via = via }
+			withIncident(t, incidentSettings{edit: setVia}, func(o *incident) {
+				o.load(10, 5*time.Second, regionAP, regionEU)
+				o.set(regionEU, serverFailing)
+				o.set(regionUS, serverRefusing)
+				o.load(10, 20*time.Second, regionAP, regionEU)
+				o.set(regionUS, serverHealthy)
+				time.Sleep(recovery)
+				repaired := o.set(regionEU, serverHealthy)
+				time.Sleep(keyReturn)
+				o.load(2, 5*time.Second, regionAP, regionEU)
+				o.expect(1, repaired, "are at home", o.isAtHome)
+			})
+		})
+	}
+}
+
 func TestABusyRegionThatAnswers500LosesItsTrafficWithinFiveSeconds(t *testing.T) {
 	skipIfShort(t)
 	for size, isLarge := range map[string]bool{"small": false, "large": true} {
