@@ -103,6 +103,7 @@ type RegionJudge struct {
 	recovery     tally // the requests since a failing region last did badly
 	isRecovering bool
 	failsChecks  bool // no endpoint passed its health check when RecordChecks was last called
+	isHiddenHang bool // the last verdict was for a hang, and the health check passed when it began
 	// delay keeps requests away from the region for a while after it has recovered.
 	delay penalty
 	// bar keeps requests from being moved to the region after moved requests have failed there.
@@ -148,10 +149,13 @@ func (j *RegionJudge) RecordMoved(client uint64, r Result) {
 
 // RecordChecks notes whether any endpoint of the region passes its health check. A check that fails and then passes
 // has seen a repair, so it ends the verdict. Probes could take minutes to do that on a quiet upstream.
+//
+// Only probes end the verdict for a hang that the check has missed. A mere restart makes such a check fail and pass,
+// and all requests would then hang for the whole response timeout before the next verdict.
 func (j *RegionJudge) RecordChecks(now time.Time, anyPasses bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	isRepaired := j.failsChecks && anyPasses
+	isRepaired := j.failsChecks && anyPasses && !j.isHiddenHang
 	if isRepaired && j.fault != NoFault {
 		j.beginRecovery(now)
 	}
@@ -246,6 +250,7 @@ func (j *RegionJudge) judgeOwn(now time.Time, own *evidence, s JudgeSettings) {
 
 func (j *RegionJudge) convict(now time.Time, fault Fault) {
 	j.fault = fault
+	j.isHiddenHang = fault == FaultHang && !j.failsChecks
 	j.recovery = tally{}
 	j.delay.escalate(now, holdDown)
 }

@@ -214,6 +214,25 @@ func TestAHealthCheckEndsAVerdictOnlyIfItHasFailedBefore(t *testing.T) {
 	}
 }
 
+func TestAHealthCheckDoesNotEndTheVerdictForAHangThatItHasMissed(t *testing.T) {
+	h := newHearing(80)
+	for _, passesDuringHang := range []bool{false, true} {
+		h.RecordChecks(h.now, passesDuringHang)
+		h.run(10, time.Minute, h.all(failover.ResultUnanswered, 5), isFailing)
+		if h.last.Fault != failover.FaultHang {
+			t.Fatalf("got the fault %q, want a hang", h.last.Fault)
+		}
+		h.RecordChecks(h.now, false) // the endpoint restarts
+		h.RecordChecks(h.now, true)
+		if stays := h.run(0, time.Minute, nil, isNotFailing) < 0; stays != passesDuringHang {
+			t.Errorf("the check passed during the hang: %t; the verdict stays: %t", passesDuringHang, stays)
+		}
+	}
+	if h.run(1, time.Minute, h.all(failover.ResultServed, 5), isNotFailing) < 0 {
+		t.Error("the verdict stays although requests succeed")
+	}
+}
+
 func TestAFlappingHealthCheckDoublesTheDelay(t *testing.T) {
 	h := newHearing(80)
 	for _, want := range []time.Duration{30 * time.Second, time.Minute, 2 * time.Minute} {
