@@ -80,6 +80,7 @@ function drawArcs() {
   arcs.setAttribute("viewBox", `0 0 ${box.width} ${room}`);
   const most = Math.max(...flows.map(([, , rps]) => rps));
   arcs.replaceChildren(...flows.flatMap(([from, to, rps]) => arc(places.get(from), places.get(to), box.left, rps, most)));
+  arcs.append(...arcs.querySelectorAll("text")); // the labels come last, so that no arrow is drawn over them
 }
 
 // arc draws an arrow between the tops of two cards. Both directions of a pair start apart.
