@@ -15,6 +15,7 @@ import { isSuspect, notable, Order } from "./sorting.js";
 const classes = ["", "fold rule", "marks", "n", "", "n", "n", "n", "n", "n wide"];
 
 let rules = new Map(); // route -> its object in the route table
+let hasTable = false;
 let traffic = new Map(); // route -> its rates
 let incomplete = false; // the node leaves out routes with few requests
 
@@ -26,6 +27,7 @@ onLink("route", (name) => expander.open(name));
 
 export function showTable(table) {
   rules = new Map((table.routes ?? []).map((r) => [r.name, { route: r, text: readable(ruleOf(r)) }]));
+  hasTable = true;
   order.refresh();
 }
 
@@ -81,7 +83,7 @@ function change(row, item) {
   const cells = row.cells;
   const rule = rules.get(name);
   expander.head(cells[0], item, name || "(no route)", () => (name ? [permalink("route", name), requestsLink({ route: name }, `route ${name}`)] : [requestsLink({ error: "no_route" }, "no route")]));
-  const text = rule?.text ?? (name ? "deleted" : "requests that no route matches, or that are rejected before routing");
+  const text = rule?.text ?? withoutRule(name);
   fill(cells[1], text, () => withLinks(text, rule?.route));
   const marks = rule ? marksOf(rule.route) : [];
   fill(cells[2], JSON.stringify(marks), () => marks.map(([word, title]) => el("span", { class: "pill", title }, word)));
@@ -92,6 +94,12 @@ function change(row, item) {
   put(cells[7], now ? millis(now.p50_ms) : "–");
   put(cells[8], now ? millis(now.p99_ms) : "–");
   put(cells[9], now ? `${bytes(now.bytes_out)}/s` : "–");
+}
+
+// withoutRule describes a row that has requests, but no route in the table.
+function withoutRule(name) {
+  if (!name) return "requests that no route matches, or that are rejected before routing";
+  return hasTable ? "deleted" : "";
 }
 
 // withLinks turns the names of upstreams after the arrow of a rule into links.
