@@ -195,8 +195,8 @@ func (p *Planner) updateRegion(
 			state.Access = failover.LastResort
 		}
 	default:
-		g := u.Shared.gateways[name]
-		if g == nil {
+		g, isKnown := u.Shared.gateways[name]
+		if !isKnown {
 			g = &regionGateways{planner: p, region: name}
 			u.Shared.gateways[name] = g
 		}
@@ -208,7 +208,9 @@ func (p *Planner) updateRegion(
 		state.Room = g.freeCapacity
 		state.Health = g.health
 		state.Unchecked = g.unchecked
-		state.New = !slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return hasAddressIn(e, name) })
+		hasAddress := slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return hasAddressIn(e, name) })
+		// A node that starts hears from the regions one after another. To be the last of them is no outage.
+		state.New = !isKnown || !hasAddress
 		state = u.withLevel(state, earlier[0], mesh)
 		planned.isReportedDown = g.health > 0 && state.Health == 0
 	}

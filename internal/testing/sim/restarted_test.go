@@ -148,3 +148,19 @@ func TestANameServerThatMayHaveMissedAChallengeDoesNotDenyIt(t *testing.T) {
 		expect(20*time.Second, distantWriter, dns.RcodeSuccess)
 	})
 }
+
+// A starting node hears from the regions in a random order. Here eu is certain to be the last, because it starts later.
+func TestAStartingNodeUsesThePreferredRegionAsSoonAsItHearsFromIt(t *testing.T) {
+	withIncident(t, incidentSettings{}, func(o *incident) {
+		client, gateway := o.machines[regionAP], o.machines[regionEU]
+		o.stop(client)
+		o.stop(gateway)
+		o.start(client)
+		time.Sleep(warmUp)
+		o.start(gateway)
+		time.Sleep(warmUp)
+		began := time.Now()
+		o.load(10, 5*time.Second, regionAP)
+		o.expect(1, began, "are at home", o.isAtHome)
+	})
+}
