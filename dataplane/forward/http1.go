@@ -128,7 +128,8 @@ func (c http1Exchange) checkConn() error {
 // mayResend implements upstreamExchange. It needs no limit, because each idle connection is used only once.
 func (c http1Exchange) mayResend(err error, begun time.Time, _ int) bool {
 	conn := c.x.Attempt.Conn
-	wasLost := time.Since(begun) < lateAfter || errors.Is(err, errForgotten) // else the endpoint has worked on it
+	// After a late failure, the endpoint has probably worked on the request, unless it cannot have received it.
+	wasLost := time.Since(begun) < lateAfter || !conn.Wrote() || errors.Is(err, errForgotten)
 	if !wasLost || !conn.ClosedWhileIdle() || !upstream.IsClosed(err) {
 		return false
 	}
