@@ -175,15 +175,20 @@ func TestAChangeIsNotBlamedForTroubleThatBeganAtAnotherTime(t *testing.T) {
 	})
 }
 
+// quietRoutes returns 200 routes that each get one request a second.
+func quietRoutes() (routes []*simulatedRoute) {
+	for i := range 200 {
+		name := fmt.Sprint("service-", i)
+		routes = append(routes, &simulatedRoute{name: name, upstream: name, rate: 1, failed: 0.002})
+	}
+	return routes
+}
+
 func TestAChangeOfManyQuietRoutesIsBlamedOnlyIfTheyFailAtOnce(t *testing.T) {
 	t.Parallel()
 	for pause, want := range map[time.Duration]bool{0: true, 10 * time.Second: false, 24 * time.Second: false} {
 		for seed := range uint64(3) {
-			var routes []*simulatedRoute
-			for i := range 200 {
-				name := fmt.Sprint("service-", i)
-				routes = append(routes, &simulatedRoute{name: name, upstream: name, rate: 1, failed: 0.002})
-			}
+			routes := quietRoutes()
 			m := newSimulatedMesh(seed, 6, routes...)
 			m.pass(time.Minute)
 			m.change(trend.Change{}, routes...)
@@ -196,6 +201,34 @@ func TestAChangeOfManyQuietRoutesIsBlamedOnlyIfTheyFailAtOnce(t *testing.T) {
 			isBlamed := slices.ContainsFunc(found, func(f api.Finding) bool { return f.Next == "meshgw routes undo 2@a" })
 			if len(found) == 0 || isBlamed != want {
 				t.Errorf("errors after %v, seed %d: %d problems, and the change is blamed: %t", pause, seed, len(found), isBlamed)
+			}
+		}
+	}
+}
+
+func TestTheFirstOfTwoChangesIsNotBlamedForALaterOutageOfQuietRoutes(t *testing.T) {
+	t.Parallel()
+	for name, first := range map[string]trend.Change{"an edit": {}, "a deletion": {Deletes: true}} {
+		for seed := range uint64(40) {
+			routes := quietRoutes()
+			m := newSimulatedMesh(seed, 6, routes...)
+			m.pass(time.Minute)
+			m.change(first, routes...)
+			if first.Deletes {
+				m.load = 0
+			}
+			m.pass(10 * time.Second)
+			m.change(trend.Change{}, routes...)
+			m.load = 1
+			m.pass(26 * time.Second)
+			for _, r := range routes {
+				r.failed = 0.33
+			}
+			m.pass(22 * time.Second)
+			for _, f := range m.problems() {
+				if f.Code == api.FindingHarmfulChange {
+					t.Errorf("after %s, seed %d: %s", name, seed, f.What)
+				}
 			}
 		}
 	}

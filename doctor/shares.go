@@ -67,12 +67,12 @@ func dropSharedBlames(routes []*routeShares) {
 	}
 }
 
-// dropLateBlames clears the blame of each change whose routes began to fail only some time after it.
+// dropLateBlames clears the blame of each change whose routes still worked just after it, or just after a later change.
 func dropLateBlames(routes []*routeShares) {
 	harms := map[string][]trend.Harm{} // by version
 	for _, route := range routes {
-		if route.isBlamed(trend.Failed) {
-			harms[route.harm.Version] = append(harms[route.harm.Version], route.harm)
+		for _, e := range route.changesSinceFailing() {
+			harms[e.Version] = append(harms[e.Version], trend.Harm{Effect: &e, Share: route.harm.Share})
 		}
 	}
 	isLate := map[string]bool{}
@@ -80,10 +80,19 @@ func dropLateBlames(routes []*routeShares) {
 		isLate[version] = trend.FailedLater(all)
 	}
 	for _, route := range routes {
-		if route.isBlamed(trend.Failed) && isLate[route.harm.Version] {
+		if slices.ContainsFunc(route.changesSinceFailing(), func(e trend.Effect) bool { return isLate[e.Version] }) {
 			route.harm = trend.Harm{}
 		}
 	}
+}
+
+// changesSinceFailing returns the change that is blamed for the route's failures, and the later changes of the route.
+func (s *routeShares) changesSinceFailing() []trend.Effect {
+	if !s.isBlamed(trend.Failed) {
+		return nil
+	}
+	blamed := slices.IndexFunc(s.Changes, func(e trend.Effect) bool { return e.Version == s.harm.Version })
+	return s.Changes[:blamed+1]
 }
 
 func (s *routeShares) add(node, region string, t *trend.Route) {
