@@ -265,7 +265,10 @@ func (c *cluster) announce(p *process, state quota.MemberState, earliest, latest
 }
 
 // start starts node i from its disk. The index after the last adds a node.
-func (c *cluster) start(i int) {
+func (c *cluster) start(i int) { c.join(c.startAlone(i)) }
+
+// startAlone is like start, but the process does not meet the other nodes.
+func (c *cluster) startAlone(i int) *process {
 	if i == len(c.nodes) {
 		c.nodes = append(c.nodes, &process{})
 	}
@@ -283,6 +286,10 @@ func (c *cluster) start(i int) {
 	for _, r := range p.disk {
 		p.engine.MergeRecord(c.now, c.wallTime(), r)
 	}
+	return p
+}
+
+func (c *cluster) join(p *process) {
 	joined := c.upTo(50 * ms)
 	for _, other := range c.others(p) {
 		c.tell(p, other, quota.Alive, joined)

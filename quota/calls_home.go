@@ -106,7 +106,7 @@ func (pool *keyPool) applyCall(now time.Duration, call *wire.Call, mesh *meshSta
 		pool.startRecovery().open.apply(now, call, &answer, pool.bucket.tokens-o.at(now))
 	}
 	pool.charged += int64(max(0, taken))
-	mesh.earlyUse.add(now, pool, int64(taken))
+	mesh.newPools.charge(pool, int64(taken))
 	hasUncountedChange := taken < 0 || (taken == 0 && o.at(now) != overdrawn)
 	if hasUncountedChange && pool.limit.durable() {
 		pool.charged++ // the change needs a new record, and a record replaces another only if its count is higher
@@ -157,6 +157,6 @@ func (pool *keyPool) payOverdraft(now time.Duration, mesh *meshState) {
 		paid := pool.recovering.overdraft.pay(now)
 		pool.bucket.tokens -= paid
 		pool.charged += int64(paid)
-		mesh.earlyUse.add(now, pool, int64(paid))
+		mesh.newPools.charge(pool, int64(paid))
 	}
 }

@@ -27,7 +27,7 @@ type homes struct {
 	resets        map[Key]Record
 	wallClock     wallClock
 	compactedAt   time.Duration // see compactRecords
-	earlyUse      earlyUse
+	newPools      newPools
 	audit         *audit
 	unknownLimits uint64 // reports on limits that are not configured here
 	hadLocalMonth bool   // a monthly quota was Local, so its usage is kept even if the limit has been removed
@@ -65,7 +65,7 @@ func newHomes(set *peers.Set, maxKeys int, keyShortages *shortages) homes {
 		byKey:      make(map[Key]*keyPool),
 		records:    make(records),
 		unrecorded: make(map[Key]struct{}),
-		earlyUse:   earlyUse{},
+		newPools:   newPools{},
 		audit:      newAudit(),
 		dueRecords: make(map[Key]struct{}),
 		resets:     make(map[Key]Record),
@@ -110,6 +110,9 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 		}
 		pool = newKeyPool(now, l, claim, mesh)
 		pool.charged = hs.chargedBefore(key, l)
+		if l.Monthly {
+			hs.newPools[pool] = earlyUse{since: now}
+		}
 		if !mesh.noRecentFailure && hs.members.hasMovedTo(hs.self, key, now) {
 			pool.assumeLostCount()
 		}
@@ -149,10 +152,16 @@ func (hs *homes) evictIdle(now time.Duration, most int) {
 			mesh := hs.meshState(now, k)
 			_, isIdle := pool.evictionCost(now, &mesh)
 			if isIdle && (hs.isLikeNew(now, k, pool) || pool.hasStoodIn(&mesh) || hs.isSpare(now, k, pool)) {
-				delete(hs.byKey, k)
+				hs.forgetPool(k)
 			}
 		}
 	}
+}
+
+// forgetPool deletes the pool of k, without recording its count.
+func (hs *homes) forgetPool(k Key) {
+	delete(hs.newPools, hs.byKey[k])
+	delete(hs.byKey, k)
 }
 
 // isLikeNew reports whether a pool is full, and a new pool would be too. The records of a long quota can still
@@ -210,7 +219,7 @@ type meshState struct {
 	period          time.Duration
 	peers           *peers.Set
 	audit           *audit
-	earlyUse        earlyUse
+	newPools        newPools
 	live            []*peers.Peer
 	draining        []*peers.Peer
 	reachable       int  // see peers.View.Reachable
@@ -234,7 +243,7 @@ func (hs *homes) meshState(now time.Duration, k Key) meshState {
 		period:          members.period,
 		peers:           hs.peers,
 		audit:           hs.audit,
-		earlyUse:        hs.earlyUse,
+		newPools:        hs.newPools,
 		live:            members.Live,
 		reachable:       members.Reachable,
 		changesInOrder:  members.ChangesInOrder(now),

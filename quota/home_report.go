@@ -209,7 +209,7 @@ func (pool *keyPool) chargeUsage(
 	used := max(r.Count-max(holder.charged, r.Base), 0) // up to Base, a former home has charged it
 	mesh.audit.record(now, pool, holder, used)
 	pool.charged += used
-	mesh.earlyUse.add(now, pool, used)
+	mesh.newPools.charge(pool, used)
 	back = out - float64(used)
 	pool.bucket.tokens = max(min(pool.bucket.tokens+back, pool.capacity()), -pool.maxDebt(budget, mesh))
 	if r.Demand > 1.5*float64(holder.demand) {

@@ -403,6 +403,29 @@ func TestANewHomeKeepsTheUseFromBeforeItHadFetchedTheRecords(t *testing.T) {
 	}
 }
 
+func TestANodeThatJoinsLateDoesNotAddUpTheRecordsOfSuccessiveHomes(t *testing.T) {
+	l := monthly("calls", 1000)
+	wall := time.Unix(1_800_000_000, 0)
+	a := ask(l, "acme")
+	a.Key = new(quota.Secret).KeyAt(l, []byte("acme"), wall)
+	first := quota.Record{Key: a.Key, Limit: l.RecordID(), Monthly: true, At: wall.Add(-time.Minute)}
+	second := first
+	first.Home, first.Charged, first.Taken = 2, 400, 400
+	second.Home, second.Charged, second.Taken = 3, 20, 420
+	const joinedAt = 10 * time.Minute
+	const fetchedAt = joinedAt + 10*time.Second
+	for _, records := range [][]quota.Record{{first, second}, {second, first}} {
+		e := lonely(l, 1, 1)
+		early := use(e, joinedAt, 30, a)
+		for _, r := range records {
+			e.MergeRecord(fetchedAt, wall, r)
+		}
+		if rest := use(e, fetchedAt, 900, a); early != 30 || rest != 550 {
+			t.Errorf("admitted %d requests before the records and %d after them, want 30 and 550", early, rest)
+		}
+	}
+}
+
 func TestANewHomeDoesNotAddTheRecordsToAHandoverThatIncludesThem(t *testing.T) {
 	l := monthly("calls", 1000)
 	c, a := newCluster(l), homedAt(t, l, 2)

@@ -276,8 +276,8 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 	if taken == 0 && !slices.ContainsFunc(hs.records[r.Key], func(o Record) bool { return o.sameHome(&r) }) {
 		return false
 	}
-	if now < catchUpTime && r.At.Before(wallTime.Add(-now)) {
-		// The record is older than this process, so later records and handovers include it, as restorePool assumes.
+	if sinceJoin := now - hs.members.MetOthersAt; sinceJoin < fetchTime && r.At.Before(wallTime.Add(-sinceJoin)) {
+		// The record is from before this node joined, so later records and handovers include it, as restorePool assumes.
 		taken = max(0, taken-hs.records.taken(r.Key, wallTime, l))
 	}
 	old, added := hs.records.merge(r)

@@ -2,6 +2,7 @@ package quota
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -54,9 +55,7 @@ func (hs *homes) isFinal(now time.Duration, wallTime time.Time, r *Record) bool 
 // compactRecords deletes the final records that another record of their key outranks, once in compactEvery.
 func (e *Engine) compactRecords(now time.Duration, wallTime time.Time) {
 	hs := &e.homes
-	if now >= catchUpTime {
-		hs.earlyUse = nil
-	}
+	hs.newPools = hs.newPools.forgetOld(now)
 	if now-hs.compactedAt < compactEvery {
 		return
 	}
@@ -82,52 +81,76 @@ func (hs *homes) mergeMonthlyRecord(now time.Duration, wallTime time.Time, r Rec
 	if isEmpty || r.HasExpired(wallTime) {
 		return false
 	}
-	earlier := hs.earlierUse(now, wallTime, r)
+	known := hs.largestOfOthers(r.Key)
 	old, added := hs.records.merge(r)
 	pool := hs.byKey[r.Key]
 	if !added || pool == nil || pool.recovery().needsRecords {
 		return added
 	}
 	beyondPool := float64(r.Taken) - pool.count(now)
-	earlier = min(earlier, beyondPool+float64(hs.earlyUse[pool])) // a handover may have brought that use already
-	missing := max(beyondPool, earlier, hs.concurrentUse(now, wallTime, pool, old, r))
-	pool.takeOut(now, missing)
+	unseen := hs.concurrentUse(now, wallTime, pool, old, r)
+	isFirstOfItsHome := old.Home == 0
+	if early, isNew := hs.newPools[pool]; isNew && isFirstOfItsHome {
+		// A handover may have brought the use that r adds to the other records.
+		unknown := min(float64(r.Taken-known), beyondPool+float64(early.tokens))
+		switch {
+		case early.follows(now, wallTime, r), hs.ownRecord(r.Key).Home == 0: // r can't include the pool's use
+			unseen = unknown
+		case now-hs.members.MetOthersAt < catchUpTime: // r can include use that this node has heard of
+			unseen = min(unseen, unknown)
+		}
+	}
+	pool.takeOut(now, max(0, beyondPool, unseen))
 	return true
 }
 
-// earlyUse has the tokens that each monthly pool has charged in the first catchUpTime of this process, less their
-// refunds. It is not a field of keyPool, because it is needed so briefly. It is nil afterwards.
-type earlyUse map[*keyPool]int64
+// newPools has the monthly pools that are younger than fetchTime. A new node is a home before it has fetched the
+// records, so what it charges meanwhile comes on top of their use. This is not a field of keyPool, because it is needed
+// so briefly.
+type newPools map[*keyPool]earlyUse
 
-func (u earlyUse) add(now time.Duration, pool *keyPool, tokens int64) {
-	if u != nil && now < catchUpTime && pool.limit.Monthly {
-		u[pool] += tokens
+// earlyUse is what a new pool has charged.
+type earlyUse struct {
+	since  time.Duration // when the pool was created
+	tokens int64         // less their refunds
+}
+
+func (all newPools) charge(pool *keyPool, tokens int64) {
+	if early, isNew := all[pool]; isNew {
+		early.tokens += tokens
+		all[pool] = early
 	}
 }
 
-// earlierUse returns what r adds to the known use from before this process started. A new node is a home before it has
-// fetched the records, so what it has charged meanwhile comes on top of that use.
-func (hs *homes) earlierUse(now time.Duration, wallTime time.Time, r Record) float64 {
-	isEarlier := wallTime.Sub(r.At) > now+time.Second // r.At is rounded down to a second
-	if !isEarlier || now >= catchUpTime {
-		return 0
+// forgetOld removes the pools that are no longer new.
+func (all newPools) forgetOld(now time.Duration) newPools {
+	maps.DeleteFunc(all, func(_ *keyPool, early earlyUse) bool { return now-early.since >= fetchTime })
+	if len(all) == 0 {
+		return newPools{} // a Go map never shrinks
 	}
-	own := hs.ownRecord(r.Key)
-	var known int64
-	for _, other := range hs.records[r.Key] {
-		if !other.sameHome(&own) {
-			known = max(known, other.Taken)
+	return all
+}
+
+// follows reports whether the pool was created after r was written.
+func (u earlyUse) follows(now time.Duration, wallTime time.Time, r Record) bool {
+	return wallTime.Sub(r.At) > now-u.since+time.Second // r.At is rounded down to a second
+}
+
+// largestOfOthers returns the most use that the records of other processes show for a key.
+func (hs *homes) largestOfOthers(k Key) (taken int64) {
+	own := hs.ownRecord(k)
+	for _, r := range hs.records[k] {
+		if !r.sameHome(&own) {
+			taken = max(taken, r.Taken)
 		}
 	}
-	return float64(max(0, r.Taken-known))
+	return taken
 }
 
 // concurrentUse returns what another home has charged between its records old and r, as in a partition. Only the key's
 // home adds such use to its count. old is the zero value if r is the first record of that home.
 func (hs *homes) concurrentUse(now time.Duration, wallTime time.Time, pool *keyPool, old, r Record) float64 {
-	isFirst := old.Home == 0
-	isIncluded := hs.isFinal(now, wallTime, &r) || (isFirst && now < catchUpTime)
-	if isIncluded || hs.members.homeOf(r.Key) != hs.self {
+	if hs.isFinal(now, wallTime, &r) || hs.members.homeOf(r.Key) != hs.self {
 		return 0
 	}
 	before := float64(old.Taken)
@@ -218,5 +241,5 @@ func (hs *homes) deletePool(now time.Duration, k Key) {
 	if _, isUnrecorded := hs.unrecorded[k]; isUnrecorded && hs.byKey[k].limit.Monthly {
 		hs.newRecord(now, hs.wallClock.at(now), k)
 	}
-	delete(hs.byKey, k)
+	hs.forgetPool(k)
 }

@@ -86,7 +86,7 @@ func (hs *homes) refillPool(now time.Duration, k Key) {
 		return
 	}
 	if pool.recovery().needsRecords { // all that a stand-in has charged would count again
-		delete(hs.byKey, k)
+		hs.forgetPool(k)
 		return
 	}
 	if rec := pool.recovering; rec != nil {
