@@ -89,14 +89,16 @@ func (hs *homes) mergeMonthlyRecord(now time.Duration, wallTime time.Time, r Rec
 	}
 	beyondPool := float64(r.Taken) - pool.count(now)
 	unseen := hs.concurrentUse(now, wallTime, pool, old, r)
-	isFirstOfItsHome := old.Home == 0
-	if early, isNew := hs.newPools[pool]; isNew && isFirstOfItsHome {
+	if early, isNew := hs.newPools[pool]; isNew {
 		// A handover may have brought the use that r adds to the other records.
 		unknown := min(float64(r.Taken-known), beyondPool+float64(early.tokens))
+		isFirstOfItsHome := old.Home == 0
+		isUnpublished := hs.ownRecord(r.Key).Home == 0
+		hasJustJoined := now-hs.members.MetOthersAt < catchUpTime
 		switch {
-		case early.follows(now, wallTime, r), hs.ownRecord(r.Key).Home == 0: // r can't include the pool's use
+		case early.follows(now, wallTime, r), isFirstOfItsHome && isUnpublished: // r can't include the pool's use
 			unseen = unknown
-		case now-hs.members.MetOthersAt < catchUpTime: // r can include use that this node has heard of
+		case isFirstOfItsHome && hasJustJoined: // r can include use that this node has heard of
 			unseen = min(unseen, unknown)
 		}
 	}

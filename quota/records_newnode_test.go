@@ -67,9 +67,18 @@ func slowStarts() map[string]slowStart {
 	}
 }
 
-// errorsOfReplacing replaces all five nodes of a mesh while 300 clients send about 10,000 requests. It returns how many
+// replacingAll returns the event in which every node is replaced in turn.
+func replacingAll(start slowStart) func(*cluster) {
+	return func(c *cluster) {
+		for i := range c.nodes {
+			c.replaceSlowly(i, start)
+		}
+	}
+}
+
+// errorsAfter lets 300 clients send about 10,000 requests to five nodes, before and during an event. It returns how many
 // requests the counts of l then lack, and how many they add.
-func errorsOfReplacing(l *quota.Limit, start slowStart) (missing, extra float64) {
+func errorsAfter(l *quota.Limit, event func(*cluster)) (missing, extra float64) {
 	c := &cluster{rng: rand.New(rand.NewPCG(1, 3)), limits: []*quota.Limit{l}, spansContinents: true}
 	for i := range 5 {
 		c.start(i)
@@ -83,9 +92,7 @@ func errorsOfReplacing(l *quota.Limit, start slowStart) (missing, extra float64)
 	}
 	admitted, stop := c.keepSending(clients, 30*ms)
 	c.run(3 * time.Minute)
-	for i := range c.nodes {
-		c.replaceSlowly(i, start)
-	}
+	event(c)
 	stop()
 	c.run(25 * time.Second)
 
@@ -103,7 +110,8 @@ const lostAnswers = 8
 func TestMonthlyCountsStayRightWhileNewNodesStartSlowly(t *testing.T) {
 	t.Parallel()
 	for name, start := range slowStarts() {
-		if missing, extra := errorsOfReplacing(monthly("calls", 10_000), start); missing+extra > lostAnswers {
+		missing, extra := errorsAfter(monthly("calls", 10_000), replacingAll(start))
+		if missing+extra > lostAnswers {
 			t.Errorf("%s: the counts lack %v requests and add %v", name, missing, extra)
 		}
 	}
@@ -113,8 +121,35 @@ func TestTheCountsOfALongQuotaDoNotGrowWhileNewNodesStartSlowly(t *testing.T) {
 	t.Parallel()
 	hardlyRefills := rate("calls", 1e-7, 10_000)
 	for name, start := range slowStarts() {
-		if _, extra := errorsOfReplacing(hardlyRefills, start); extra > lostAnswers {
+		if _, extra := errorsAfter(hardlyRefills, replacingAll(start)); extra > lostAnswers {
 			t.Errorf("%s: the counts add %v requests", name, extra)
 		}
+	}
+}
+
+// resume starts node i from its disk. The other nodes' records arrive a second after their handovers.
+func (c *cluster) resume(i int) {
+	c.start(i)
+	c.nodes[i].fetchedAt = c.now + time.Second
+	c.run(20 * time.Second)
+}
+
+func TestMonthlyCountsStayRightIfANodeWasAwayWhileTheOthersRestarted(t *testing.T) {
+	t.Parallel()
+	missing, extra := errorsAfter(monthly("calls", 10_000), func(c *cluster) {
+		c.stop(c.nodes[0])
+		c.run(time.Minute)
+		c.resume(0) // its disk gets a record of each key's other home
+		c.stop(c.nodes[0])
+		c.run(3 * time.Minute)
+		for i := 1; i < len(c.nodes); i++ {
+			c.stop(c.nodes[i])
+			c.run(5 * time.Second)
+			c.resume(i)
+		}
+		c.resume(0)
+	})
+	if missing+extra > lostAnswers {
+		t.Errorf("the counts lack %v requests and add %v", missing, extra)
 	}
 }
