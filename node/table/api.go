@@ -35,8 +35,9 @@ func (r *Routes) document(
 	asJSON bool,
 	edit func(routetable.Object),
 ) (doc []byte, of api.RoutesVersion, err error) {
-	spec := r.store.Spec()
+	// The version is read first. After an edit in between, If-Match then fails instead of overwriting that edit.
 	newest, digest := r.store.Newest()
+	spec := r.store.Spec()
 	of = api.RoutesVersion{Version: newest.Version, Digest: digest}
 	if version != "" {
 		stamp, err := stampOf(version)

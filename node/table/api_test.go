@@ -1,8 +1,11 @@
 package table
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -33,6 +36,30 @@ func TestIfMatchIsAnETagOrAVersion(t *testing.T) {
 		}
 		if status != want.status || (err == nil && (e.IfVersion != want.stamp || e.IfDigest != want.digest)) {
 			t.Errorf("%s: %v %q, %v; want %v %q, status %d", given, e.IfVersion, e.IfDigest, err, want.stamp, want.digest, want.status)
+		}
+	}
+}
+
+func TestADocumentIsNeverOlderThanItsVersion(t *testing.T) {
+	t.Parallel()
+	r := openIn(t, "", Hooks{})
+	const versions = 100
+	var editor sync.WaitGroup
+	defer editor.Wait()
+	editing, stop := context.WithCancel(t.Context())
+	editor.Go(func() {
+		defer stop()
+		for i := range versions {
+			oneMoreRoute := fmt.Appendf(nil, "routes: [{name: r%d, match: {path: /%[1]d}, respond: {status: 200}}]", i)
+			if _, err := r.Apply(editing, oneMoreRoute, api.ApplyOptions{}); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	for editing.Err() == nil {
+		doc, of, err := r.Document("", true)
+		if routes := strings.Count(string(doc), `"respond"`); err != nil || uint64(routes) < of.Version {
+			t.Fatalf("the document of version %d has %d routes, error %v", of.Version, routes, err)
 		}
 	}
 }
