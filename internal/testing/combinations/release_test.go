@@ -138,7 +138,10 @@ func (p *probe) observe(x *exchange) observation {
 			delete(o.aspects, application+" header "+name)
 		}
 	}
-	if calls := p.mesh.services.callsTo(x.ID, application); p.uses("hash-path") && len(calls) == 1 {
+	// A request that an endpoint drops is sent to it again only if the connection was an idle one, so calls can repeat.
+	calls := p.mesh.services.callsTo(x.ID, application)
+	calls = slices.CompactFunc(calls, func(a, b call) bool { return a.Endpoint == b.Endpoint })
+	if p.uses("hash-path") && len(calls) == 1 {
 		o.aspects["endpoint"] = calls[0].Endpoint
 	}
 	return o
