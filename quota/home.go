@@ -116,9 +116,11 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 		if !mesh.noRecentFailure && hs.members.hasMovedTo(hs.self, key, now) {
 			pool.assumeLostCount()
 		}
+		if l.durable() {
+			hs.restorePool(now, key, pool, mesh)
+		}
 		hs.byKey[key] = pool
 	}
-	hs.restorePool(now, key, pool, mesh)
 	if mesh.changesInOrder && !mesh.standIn {
 		pool.dropAssumedUse(now)
 	}

@@ -41,7 +41,6 @@ type recovery struct {
 	oldLeasesUntil time.Duration // until then, leases from the former home may be in use
 	handoversUntil time.Duration // see isMoving
 	assumedUsed    float64       // tokens that a stand-in has left out of its new pool: see dropAssumedUse
-	needsRecords   bool          // a long quota whose records are not applied yet
 
 	// Some nodes are silent, unreachable or returning.
 	silentRate  float64 // sum of rates of leases that expired without being released
@@ -71,7 +70,6 @@ type recovery struct {
 // isOver reports whether nothing in rec matters any more.
 func (rec *recovery) isOver(now time.Duration) bool {
 	return now >= max(rec.oldLeasesUntil, rec.handoversUntil, rec.learningUntil, rec.nextInquiry) &&
-		!rec.needsRecords &&
 		rec.adoptedRate == 0 &&
 		rec.healingRate == 0 &&
 		rec.reserved == 0 &&
@@ -142,10 +140,7 @@ func newKeyPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *ke
 			pool.bucket.tokens = min(pool.bucket.tokens, l.mostGuessed(mesh.known))
 		}
 	}
-	if l.durable() {
-		pool.startRecovery().needsRecords = true
-		pool.bucket.tokens = 0
-	} else if mesh.standIn && mesh.liveFraction == 1 {
+	if mesh.standIn && mesh.liveFraction == 1 {
 		pool.startRecovery().assumedUsed = l.Burst - pool.bucket.tokens
 	}
 	return pool

@@ -33,6 +33,9 @@ func (hs *homes) answerTokenReport(
 	if mesh.standIn && mesh.changesInOrder {
 		return wire.Grant{}, 0, false // a second home would give out the same tokens again
 	}
+	if mesh.standIn && l.durable() {
+		return wire.Grant{}, 0, false // the sender will repeat the report to the home, and both would charge it
+	}
 	key := Key(r.Key)
 	pool := hs.poolOf(now, key, l, inheritedLease(r), mesh)
 	if pool == nil {

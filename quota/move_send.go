@@ -161,9 +161,7 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) usage {
 		handover.refunded = hs.refunded(now, k, pool)
 		pool.markHandedOver()
 		handover.seq = pool.charged
-		if !pool.recovery().needsRecords || pool.limit.Monthly {
-			handover.missing = hs.takenToRecord(now, k, pool)
-		}
+		handover.missing = pool.takenToRecord(now)
 		return handover
 	}
 	delete(hs.byKey, k)

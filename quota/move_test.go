@@ -132,6 +132,42 @@ func TestALongQuotaHasNoStandIn(t *testing.T) {
 	}
 }
 
+// While a partition heals, one node can take the home for failed although the next node knows better.
+func TestUseOfALongQuotaCountsOnceIfItIsFirstReportedToTheWrongNode(t *testing.T) {
+	wall := time.Unix(1_800_000_000, 0)
+	for _, l := range []*quota.Limit{rate("daily", 5000.0/86400, 5000), monthly("monthly", 5000)} {
+		a := ask(l, "acme")
+		a.Key = new(quota.Secret).KeyAt(l, []byte("acme"), wall)
+		for distance := 1; distance <= 3; distance++ {
+			m := newMesh(t, 4, l)
+			for _, e := range m.engines {
+				e.NewRecords(m.now, wall, nil) // a monthly quota needs the date
+			}
+			home := m.home(a)
+			mistaken := (home + distance) % 4
+			m.members(mistaken, func(node int) quota.MemberState {
+				if node == home {
+					return quota.Failed
+				}
+				return quota.Alive
+			})
+			admitted := m.send(mistaken, a, 20, 50*ms)
+			m.run(time.Second)
+			m.members(mistaken, func(int) quota.MemberState { return quota.Alive })
+			m.run(10 * time.Second)
+			var charged int64
+			for _, e := range m.engines {
+				for _, r := range e.NewRecords(m.now, wall, nil) {
+					charged += r.Charged
+				}
+			}
+			if admitted == 0 || charged != int64(admitted) {
+				t.Errorf("%s: the nodes have charged %d tokens for %d requests at node %d", l.Name, charged, admitted, mistaken)
+			}
+		}
+	}
+}
+
 func checkUsageIsKept(t *testing.T, l *quota.Limit) {
 	t.Helper()
 	a := ask(l, "acme")

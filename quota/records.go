@@ -118,11 +118,11 @@ func (e *Engine) appendRecords(now time.Duration, wallTime time.Time, keys map[K
 	return dst
 }
 
-// noteCharge notes that a pool needs a new record. That of a stand-in is never due, because restorePool would count it twice.
+// noteCharge notes that a pool needs a new record.
 func (hs *homes) noteCharge(k Key, pool *keyPool) {
 	hs.unrecorded[k] = struct{}{}
 	pool.hasOwnUse = true
-	if float64(pool.charged-hs.ownRecord(k).Charged) >= recordedPart*pool.limit.Burst && !pool.recovery().needsRecords {
+	if float64(pool.charged-hs.ownRecord(k).Charged) >= recordedPart*pool.limit.Burst {
 		hs.dueRecords[k] = struct{}{}
 	}
 }
@@ -227,7 +227,7 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 		Home:        NodeID(hs.self.ID),
 		Incarnation: hs.self.Incarnation,
 		Charged:     pool.charged,
-		Taken:       int64(math.Round(hs.takenToRecord(now, k, pool))),
+		Taken:       int64(math.Round(pool.takenToRecord(now))),
 		At:          wallTime.Truncate(time.Second),
 		Monthly:     pool.limit.Monthly,
 	}
@@ -241,19 +241,12 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 	return r, true
 }
 
-// takenToRecord returns the Taken of a pool's next record. The pool of a stand-in starts empty, however little was used.
-func (hs *homes) takenToRecord(now time.Duration, k Key, pool *keyPool) float64 {
-	l := pool.limit
-	switch isStandIn := pool.recovery().needsRecords; {
-	case isStandIn && l.Monthly:
-		return hs.records.taken(k, hs.wallClock.at(now), l) + float64(pool.charged-hs.chargedBefore(k, l))
-	case isStandIn:
-		return float64(pool.charged)
-	case l.Monthly:
+// takenToRecord returns the Taken of a pool's next record.
+func (pool *keyPool) takenToRecord(now time.Duration) float64 {
+	if pool.limit.Monthly {
 		return pool.count(now)
-	default:
-		return pool.taken(now)
 	}
+	return pool.taken(now)
 }
 
 func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bool {
@@ -294,15 +287,11 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 	return added
 }
 
-// restorePool sets the pool of a long quota from the records, as soon as this node is
-// the home and not only standing in. Such a pool never starts empty because of a crash:
-// it would take hours to refill.
+// restorePool sets the new pool of a long quota from the records. Such a pool never starts empty because of a crash: it
+// would take hours to refill.
 func (hs *homes) restorePool(now time.Duration, k Key, pool *keyPool, mesh *meshState) {
-	if !pool.recovery().needsRecords || mesh.standIn {
-		return
-	}
 	pool.recovering = nil
-	pool.bucket = bucket{pool.limit.Burst - float64(pool.charged-hs.chargedBefore(k, pool.limit)), now}
+	pool.bucket = bucket{pool.limit.Burst, now}
 	if !hs.wallClock.wallTime.IsZero() {
 		pool.bucket.tokens -= hs.records.taken(k, hs.wallClock.at(now), pool.limit)
 	}

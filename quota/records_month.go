@@ -84,7 +84,7 @@ func (hs *homes) mergeMonthlyRecord(now time.Duration, wallTime time.Time, r Rec
 	known := hs.largestOfOthers(r.Key)
 	old, added := hs.records.merge(r)
 	pool := hs.byKey[r.Key]
-	if !added || pool == nil || pool.recovery().needsRecords {
+	if !added || pool == nil {
 		return added
 	}
 	beyondPool := float64(r.Taken) - pool.count(now)
@@ -223,7 +223,7 @@ func (hs *homes) mergeCorrection(r Record) bool {
 
 // hasCount reports whether this node is the home of k, and its pool has all that is known of the key.
 func (hs *homes) hasCount(now time.Duration, k Key, pool *keyPool) bool {
-	return hs.members.homeOf(k) == hs.self && pool.phaseAt(now) != learning && !pool.recovery().needsRecords
+	return hs.members.homeOf(k) == hs.self && pool.phaseAt(now) != learning
 }
 
 // isSpare reports whether the idle pool of a monthly quota can be deleted. It is never full again, so the home keeps it

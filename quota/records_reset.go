@@ -85,10 +85,6 @@ func (hs *homes) refillPool(now time.Duration, k Key) {
 	if pool == nil || pool.limit.kind() == concurrencyLimit {
 		return
 	}
-	if pool.recovery().needsRecords { // all that a stand-in has charged would count again
-		hs.forgetPool(k)
-		return
-	}
 	if rec := pool.recovering; rec != nil {
 		rec.overdraft = overdraft{}
 		rec.surplus = overdraft{}
