@@ -235,6 +235,26 @@ func TestAHostThatMovesToItsOwnRegionLeavesNoSetsBehind(t *testing.T) {
 	a.await(shop, "web-a")
 }
 
+// The program does not always notice that its node has restarted in another region.
+func TestASetInAFormerRegionIsRemovedWithoutARestart(t *testing.T) {
+	t.Parallel()
+	a := startHostAs(t, "a", "a", "b", nil)
+	b := startHost(t, "b", a).follow()
+	b.up("web-b", shopHosts)
+	b.await(shop, "web-b")
+	asB, err := api.New(a.node.Listen.Admin, sourceToken, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := asB.PutEndpointSet(t.Context(), api.EndpointSetRequest{Name: "expired"}); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "only the set in region b is left", func() bool {
+		sets, _ := a.node.Admin.EndpointSets(t.Context())
+		return len(sets) == 1 && sets[0].Region == "b"
+	})
+}
+
 func TestDirectFailoverDoesNotUseTheAddressesOfAnotherHost(t *testing.T) {
 	t.Parallel()
 	a := startHost(t, "a", nil).follow()

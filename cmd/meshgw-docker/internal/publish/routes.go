@@ -98,6 +98,7 @@ func (w *routeWriter) compare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	w.removeLeftovers(ctx, &mesh, sets)
 	w.readPeers(&mesh, sets)
 	if digest != w.digest || w.peers.Rivals == nil {
 		if err := w.checkToken(&mesh, sets); err != nil {

@@ -80,26 +80,30 @@ func (w *setWriter) read(ctx context.Context) error {
 	region := source.OwnNode(&mesh).Node.Region
 	w.sets.Known = map[string]string{}
 	for _, set := range all {
-		switch {
-		case set.Source != w.source:
-		case set.Region == region:
+		if set.Source == w.source && set.Region == region {
 			w.sets.Known[set.Name] = "unknown"
-		case !hasLiveNode(&mesh, &set) && (set.Node != "" || len(set.Addresses) == 0): // an expired set names no node
-			w.removeLeftover(ctx, &set)
 		}
 	}
 	return nil
 }
 
-// removeLeftover removes a set from a region that this host's node has left. Nothing would expire the set there, and its
-// name would be unavailable to the host that remains in the region.
-func (w *setWriter) removeLeftover(ctx context.Context, set *api.EndpointSet) {
-	if _, err := w.client.RemoveEndpointSetIn(ctx, set.Name, set.Region); err != nil {
-		w.log.Warn().
-			Err(err).
-			Str("set", set.Name).
-			Str("region", set.Region).
-			Msg("could not remove an endpoint set from the node's previous region")
+// removeLeftovers removes this host's sets from the regions that its node has left. Nothing would expire such a set,
+// and its name would be unavailable to the host that remains in the region.
+func (p *Publisher) removeLeftovers(ctx context.Context, mesh *api.Mesh, sets []api.EndpointSet) {
+	region := source.OwnNode(mesh).Node.Region
+	for _, set := range sets {
+		isOwnElsewhere := set.Source == p.source && set.Region != region
+		isOfANode := set.Node != "" || len(set.Addresses) == 0 // an expired set names no node
+		if !isOwnElsewhere || !isOfANode || hasLiveNode(mesh, &set) {
+			continue
+		}
+		if _, err := p.client.RemoveEndpointSetIn(ctx, set.Name, set.Region); err != nil {
+			p.log.Warn().
+				Err(err).
+				Str("set", set.Name).
+				Str("region", set.Region).
+				Msg("could not remove an endpoint set from the node's previous region")
+		}
 	}
 }
 
