@@ -98,8 +98,8 @@ func (l *lone) poll(t quota.Ticket) quota.Decision {
 }
 
 func (l *lone) Release(asks []quota.Ask) {
-	l.released.Add(1)
 	l.engine.Release(asks)
+	l.released.Add(1)
 }
 
 // perNode are limits that one node keeps by itself.
