@@ -104,14 +104,14 @@ linters:
         state:
           list-mode: lax
           files: ["**/internal/state/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/crdt, github.com/meshgw/meshgw/gossip/stream, github.com/meshgw/meshgw/internal/compactsort, github.com/meshgw/meshgw/internal/sched, github.com/meshgw/meshgw/internal/state, github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/routetable/canonical]
+          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/crdt, github.com/meshgw/meshgw/gossip/stream, github.com/meshgw/meshgw/internal/sched, github.com/meshgw/meshgw/internal/state, github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/routetable/canonical]
           deny:
             - {pkg: github.com/meshgw/meshgw, desc: node connects a state with gossip and the data plane}
         # Enrollment uses gossip and the settings of the node, so it is above them. Package node starts it.
         enroll:
           list-mode: lax
           files: ["**/internal/enroll/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/gossip, github.com/meshgw/meshgw/internal/admincalls, github.com/meshgw/meshgw/internal/certs, github.com/meshgw/meshgw/internal/compactsort, github.com/meshgw/meshgw/internal/enroll, github.com/meshgw/meshgw/internal/filter, github.com/meshgw/meshgw/internal/sched, github.com/meshgw/meshgw/internal/state, github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/node/config, github.com/meshgw/meshgw/node/datadir]
+          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/gossip, github.com/meshgw/meshgw/internal/admincalls, github.com/meshgw/meshgw/internal/certs, github.com/meshgw/meshgw/internal/enroll, github.com/meshgw/meshgw/internal/filter, github.com/meshgw/meshgw/internal/sched, github.com/meshgw/meshgw/internal/state, github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/node/config, github.com/meshgw/meshgw/node/datadir]
           deny:
             - {pkg: github.com/meshgw/meshgw, desc: enroll reaches the rest of the node through enroll.Parts}
         # The contract of features knows an exchange, but neither the server nor a feature.
@@ -146,7 +146,7 @@ linters:
         gossip:
           list-mode: lax
           files: ["**/gossip/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/gossip, github.com/meshgw/meshgw/internal/compactsort, github.com/meshgw/meshgw/internal/sched/background, github.com/meshgw/meshgw/internal/state/keyring, github.com/meshgw/meshgw/internal/state/meshrecord, github.com/meshgw/meshgw/internal/state/protofields, github.com/meshgw/meshgw/internal/state/sealed]
+          allow: [github.com/meshgw/meshgw/gossip, github.com/meshgw/meshgw/internal/sched/background, github.com/meshgw/meshgw/internal/state/keyring, github.com/meshgw/meshgw/internal/state/meshrecord, github.com/meshgw/meshgw/internal/state/protofields, github.com/meshgw/meshgw/internal/state/sealed]
           deny:
             - {pkg: github.com/meshgw/meshgw, desc: node connects gossip with the rest}
             - {pkg: github.com/valyala/fasthttp, desc: gossip serves no HTTP}

@@ -3,6 +3,7 @@ package ban
 import (
 	"errors"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -10,7 +11,6 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 const (
@@ -151,7 +151,7 @@ func (l *List) All(now time.Time) []Ban {
 			all = append(all, b)
 		}
 	}
-	compactsort.SortFunc(all, func(a, b Ban) int { return a.Prefix.Compare(b.Prefix) })
+	slices.SortFunc(all, func(a, b Ban) int { return a.Prefix.Compare(b.Prefix) })
 	return all
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/state/protofields"
 )
 
@@ -109,7 +108,7 @@ func (s seenWrites) latestEnd(limit uint64) (latest uint64) {
 // trim enforces the bounds. The result depends only on the content, so that replicas forget the same writes.
 func (s seenWrites) trim() {
 	if len(s) > maxWriters {
-		writers := compactsort.SortedFunc(maps.Keys(s), func(a, b uint64) int {
+		writers := slices.SortedFunc(maps.Keys(s), func(a, b uint64) int {
 			return cmp.Or(cmp.Compare(s[b].newest, s[a].newest), cmp.Compare(a, b))
 		})
 		for _, writer := range writers[maxWriters:] {
@@ -118,12 +117,12 @@ func (s seenWrites) trim() {
 	}
 	for writer, log := range s {
 		if len(log.spans) > maxSpans {
-			compactsort.SortStableFunc(
+			slices.SortStableFunc(
 				log.spans,
 				func(a, b span) int { return cmp.Compare(b.last-b.first, a.last-a.first) },
 			)
 			log.spans = slices.Clone(log.spans[:maxSpans])
-			compactsort.SortFunc(log.spans, func(a, b span) int { return cmp.Compare(a.first, b.first) })
+			slices.SortFunc(log.spans, func(a, b span) int { return cmp.Compare(a.first, b.first) })
 			s[writer] = log
 		}
 	}

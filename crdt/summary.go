@@ -7,8 +7,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"google.golang.org/protobuf/encoding/protowire"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // A summary stands for the entries of a map with many or large values, where a Digest with all
@@ -213,7 +211,7 @@ func (m *Map) entriesOf(groups []byte, limit int) (data []byte, partial bool) {
 	if missing == nil {
 		return nil, partial
 	}
-	compactsort.SortFunc(missing, func(a, b member) int {
+	slices.SortFunc(missing, func(a, b member) int {
 		return cmp.Or(a.group-b.group, cmp.Compare(a.key, b.key))
 	})
 	if limit > 0 {

@@ -5,10 +5,10 @@ import (
 	"cmp"
 	"crypto/rand"
 	"encoding/binary"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/state/protofields"
 )
 
@@ -226,7 +226,7 @@ func (m *Map) learn(in *incoming, versionLimit uint64) {
 		}
 	}
 	// In random order, each of many scattered writes would move half of the spans.
-	compactsort.SortFunc(writes, func(a, b entry) int { return cmp.Compare(a.id.number, b.id.number) })
+	slices.SortFunc(writes, func(a, b entry) int { return cmp.Compare(a.id.number, b.id.number) })
 	for _, e := range writes {
 		m.markSeen(e, e.version)
 	}

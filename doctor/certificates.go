@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // expiryNotice is the remaining lifetime from which a certificate is reported. For lifetimes
@@ -199,7 +198,7 @@ func (r Survey) differingCerts() (all []api.Finding) {
 		}
 	}
 	compare := func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }
-	for _, key := range compactsort.SortedFunc(maps.Keys(prints), compare) {
+	for _, key := range slices.SortedFunc(maps.Keys(prints), compare) {
 		if len(prints[key]) > 1 {
 			const format = "%s for %s differs between nodes: %s"
 			all = append(all, api.Finding{

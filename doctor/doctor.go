@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/oldernodes"
 )
 
@@ -47,7 +46,7 @@ type Unreachable struct {
 
 // Diagnose runs all checks.
 func Diagnose(r Survey) api.Diagnosis {
-	compactsort.SortFunc(r.Answers, func(a, b NodeReport) int { return cmp.Compare(a.Node, b.Node) })
+	slices.SortFunc(r.Answers, func(a, b NodeReport) int { return cmp.Compare(a.Node, b.Node) })
 	for _, a := range r.Answers {
 		oldernodes.AddCodes(a.Routes.Pending, a.Drift.Nodes)
 	}

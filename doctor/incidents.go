@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/trend"
 )
 
@@ -25,7 +24,7 @@ func (r Survey) incidents(checks []api.Check, routes []*routeShares) []api.Incid
 		all = append(all, r.incidentOf(t))
 	}
 	states := []string{api.IncidentHarming, api.IncidentContained, api.IncidentOver}
-	compactsort.SortStableFunc(all, func(a, b api.Incident) int {
+	slices.SortStableFunc(all, func(a, b api.Incident) int {
 		return cmp.Or(
 			cmp.Compare(slices.Index(states, a.State), slices.Index(states, b.State)),
 			cmp.Compare(b.Amount, a.Amount),

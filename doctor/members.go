@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 const (
@@ -302,7 +301,7 @@ func (r Survey) strays() (strays groups[Stray]) {
 	strays.keys = slices.DeleteFunc(strays.keys, func(s Stray) bool {
 		return (len(strays.nodes[s]) == 1 && r.reached(s.Name)) || r.wasOnlyLate(s, strays.nodes[s])
 	})
-	compactsort.SortFunc(strays.keys, func(a, b Stray) int {
+	slices.SortFunc(strays.keys, func(a, b Stray) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.From, b.From))
 	})
 	return strays

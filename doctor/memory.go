@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/oldernodes"
 )
 
@@ -93,7 +92,7 @@ func Remember(past []Past, d api.Diagnosis) []Past {
 		isInFuture := age < -apart // the clock was set back
 		return isTooOld || wasTooShort || isInFuture
 	})
-	compactsort.SortFunc(past, func(a, b Past) int { return b.Last.Compare(a.Last) })
+	slices.SortFunc(past, func(a, b Past) int { return b.Last.Compare(a.Last) })
 	return past[:min(len(past), maxPast)]
 }
 
@@ -223,7 +222,7 @@ func (r Survey) past(check string) (all []Past) {
 			}
 		}
 	}
-	compactsort.SortStableFunc(all, func(a, b Past) int {
+	slices.SortStableFunc(all, func(a, b Past) int {
 		return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.What, b.What))
 	})
 	return all

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/healthreason"
 	"github.com/meshgw/meshgw/internal/trend"
 )
@@ -98,7 +97,7 @@ func (r Survey) collectUpstreams() *upstreamReports {
 			}
 		}
 	}
-	compactsort.SortStableFunc(
+	slices.SortStableFunc(
 		all.out.keys,
 		func(a, b unhealthyEndpoint) int { return byUpstream(a.place(), b.place()) },
 	)
@@ -226,7 +225,7 @@ func (all *upstreamReports) isDown(at place) bool {
 
 // down reports regions in which an upstream has no endpoint in service, with the causes.
 func (all *upstreamReports) down(routes []*routeShares) (found []api.Finding) {
-	for _, at := range compactsort.SortedFunc(maps.Keys(all.bad), byUpstream) {
+	for _, at := range slices.SortedFunc(maps.Keys(all.bad), byUpstream) {
 		if !all.isDown(at) {
 			continue
 		}

@@ -3,8 +3,7 @@ package failover
 import (
 	"cmp"
 	"math"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
+	"slices"
 )
 
 // A status 500 may be the fault of a request, of the service or of one endpoint. It counts against an endpoint only if
@@ -50,7 +49,7 @@ func (b *Balancer) errorOutliers() (found []outlier) {
 	if len(all) < 2 {
 		return nil
 	}
-	compactsort.SortStableFunc(all, func(a, b counted) int { return cmp.Compare(a.rate(), b.rate()) })
+	slices.SortStableFunc(all, func(a, b counted) int { return cmp.Compare(a.rate(), b.rate()) })
 	half := len(all) / 2
 	var peers errorCounts
 	for i, c := range all {

@@ -5,8 +5,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // Outlier detection, after Envoy's: an endpoint that fails or lags much more than the
@@ -48,7 +46,7 @@ func (e ejection) duration() time.Duration {
 func (b *Balancer) EjectOutliers(now time.Time, maxPercent int) []*Endpoint {
 	samples := b.samples(now)
 	worst := slices.Concat(failureOutliers(samples), latencyOutliers(samples), b.errorOutliers())
-	compactsort.SortStableFunc(worst, func(a, b outlier) int { return cmp.Compare(b.deviation, a.deviation) })
+	slices.SortStableFunc(worst, func(a, b outlier) int { return cmp.Compare(b.deviation, a.deviation) })
 	room := len(b.candidates)*maxPercent/100 - b.countUnusable()
 	var ejected []*Endpoint
 	for _, o := range worst {

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // Verdict is a node's report on an endpoint: the result of its health checks, and
@@ -43,7 +41,7 @@ func (v Verdicts) Sorted() Verdicts {
 	}
 	v.Verdicts = slices.Clone(v.Verdicts)
 	v.sorted = true
-	compactsort.SortStableFunc(v.Verdicts, func(a, b Verdict) int { return a.compare(b.Upstream, b.URL) })
+	slices.SortStableFunc(v.Verdicts, func(a, b Verdict) int { return a.compare(b.Upstream, b.URL) })
 	return v
 }
 
@@ -134,7 +132,7 @@ func (l Loads) Sorted() Loads {
 	}
 	l.Loads = slices.Clone(l.Loads)
 	l.sorted = true
-	compactsort.SortStableFunc(l.Loads, func(a, b Load) int { return strings.Compare(a.Upstream, b.Upstream) })
+	slices.SortStableFunc(l.Loads, func(a, b Load) int { return strings.Compare(a.Upstream, b.Upstream) })
 	for _, load := range l.Loads {
 		if load.Wanted > 0 {
 			l.wanting = append(l.wanting, load)

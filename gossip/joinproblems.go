@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/gossip/stream"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 const (
@@ -97,7 +97,7 @@ func (p *joinProblems) recentMismatches(now time.Time) []KeyMismatch {
 			all = append(all, k)
 		}
 	}
-	compactsort.SortFunc(all, func(a, b KeyMismatch) int { return cmp.Compare(a.IP, b.IP) })
+	slices.SortFunc(all, func(a, b KeyMismatch) int { return cmp.Compare(a.IP, b.IP) })
 	return all
 }
 

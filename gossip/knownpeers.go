@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"hash/maphash"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/serf/serf"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // A Peer is a known node. Its address is tried after a restart or a partition.
@@ -77,7 +76,7 @@ func (k *knownPeers) trim() {
 	if len(k.peers) <= maxKnownPeers {
 		return
 	}
-	all := compactsort.SortedFunc(maps.Values(k.peers), func(a, b Peer) int {
+	all := slices.SortedFunc(maps.Values(k.peers), func(a, b Peer) int {
 		if a.Left.IsZero() != b.Left.IsZero() {
 			return cmp.Compare(a.Left.Unix(), b.Left.Unix())
 		}
@@ -113,5 +112,5 @@ func (k *knownPeers) contains(name string) bool {
 func (k *knownPeers) all() []Peer {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return compactsort.SortedFunc(maps.Values(k.peers), func(a, b Peer) int { return strings.Compare(a.Name, b.Name) })
+	return slices.SortedFunc(maps.Values(k.peers), func(a, b Peer) int { return strings.Compare(a.Name, b.Name) })
 }

@@ -14,8 +14,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // Serf tags of every node. They are small, so all other data about a node is replicated as a State.
@@ -93,7 +91,7 @@ func newMemberList(old *memberList, self string, members []serf.Member, now time
 		next.byName[member.Name] = member
 		next.opensSealed[member.Name] = sm.Tags[tagDatagrams] == datagramFormat
 	}
-	compactsort.SortFunc(next.members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(next.members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
 	next.hash = hashAlive(next.members)
 	if next.hash != old.hash {
 		next.changedAt = now

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/meshgw/meshgw/gossip/wire"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
 )
 
@@ -54,7 +53,7 @@ func (m *Mesh) Survey(ctx context.Context, peers int) ([]meshrecord.Peer, error)
 // recentPeers returns the n known peers that were seen last.
 func (m *Mesh) recentPeers(n int) []Peer {
 	known := m.Peers()
-	compactsort.SortStableFunc(known, func(a, b Peer) int { return b.Seen.Compare(a.Seen) })
+	slices.SortStableFunc(known, func(a, b Peer) int { return b.Seen.Compare(a.Seen) })
 	return known[:min(n, len(known))]
 }
 

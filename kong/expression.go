@@ -1,9 +1,8 @@
 package kong
 
 import (
+	"regexp"
 	"strings"
-
-	"github.com/meshgw/meshgw/internal/text/lazyregexp"
 )
 
 // Expressions are not converted. But if a route with an expression is guarded, more open
@@ -11,8 +10,8 @@ import (
 // demands are read from it.
 
 var (
-	exprPath = lazyregexp.New(`http\.path\s*(\^=|==)\s*r?#?"([^"]*)"`)
-	exprHost = lazyregexp.New(`http\.host\s*==\s*r?#?"([^"]*)"`)
+	exprPath = regexp.MustCompile(`http\.path\s*(\^=|==)\s*r?#?"([^"]*)"`)
+	exprHost = regexp.MustCompile(`http\.host\s*==\s*r?#?"([^"]*)"`)
 )
 
 // byExpression returns a rule that matches at least all requests which the expression
@@ -24,13 +23,13 @@ func (r rule) byExpression(from *route) *rule {
 	if strings.ContainsAny(text, "!") || strings.Contains(text, "||") {
 		return &r
 	}
-	if m := exprPath().FindStringSubmatch(text); m != nil && isPath(m[2]) {
+	if m := exprPath.FindStringSubmatch(text); m != nil && isPath(m[2]) {
 		r.path = prefixPath(m[2])
 		if m[1] == "==" {
 			r.path = exactPath(m[2])
 		}
 	}
-	if m := exprHost().FindStringSubmatch(text); m != nil && isHost(strings.ToLower(m[1])) {
+	if m := exprHost.FindStringSubmatch(text); m != nil && isHost(strings.ToLower(m[1])) {
 		r.hosts = []string{strings.ToLower(m[1])}
 	}
 	return &r

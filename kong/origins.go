@@ -1,10 +1,10 @@
 package kong
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/text/lazyregexp"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -28,7 +28,7 @@ func (i *importer) origins(a *action, from []string) (all []string) {
 }
 
 // anyLabels matches the usual patterns for "any subdomain".
-var anyLabels = lazyregexp.New(`^(\(\??:?)?(\.[*+]|\[[^\]]*\][*+]|\\w[*+])(\\\.|\.)(\)[?*]?)?`)
+var anyLabels = regexp.MustCompile(`^(\(\??:?)?(\.[*+]|\[[^\]]*\][*+]|\\w[*+])(\\\.|\.)(\)[?*]?)?`)
 
 func originsOf(origin string) (all []string) {
 	plain := strings.TrimSuffix(strings.TrimPrefix(origin, "^"), "$")
@@ -41,7 +41,7 @@ func originsOf(origin string) (all []string) {
 		plain = plain[at+3:]
 	}
 	names := []string{plain}
-	if any := anyLabels().FindString(plain); any != "" {
+	if any := anyLabels.FindString(plain); any != "" {
 		names = []string{"*." + plain[len(any):]}
 		if strings.HasSuffix(any, ")?") || strings.HasSuffix(any, ")*") {
 			names = append(names, plain[len(any):])

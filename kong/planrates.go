@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -146,7 +145,7 @@ func (p *planner) addPlanLimits(plans []*plan) {
 			users[c] += len(plan.members)
 		}
 	}
-	counters := compactsort.SortedFunc(maps.Keys(users), func(a, b counter) int {
+	counters := slices.SortedFunc(maps.Keys(users), func(a, b counter) int {
 		return cmp.Or(
 			users[b]-users[a],
 			cmp.Compare(a.period.of, b.period.of),

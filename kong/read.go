@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/meshgw/meshgw/internal/text/lazyregexp"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -208,17 +208,17 @@ func mergeMissing(to, from *yaml.Node) {
 
 // templates matches templates of decK. They are replaced before the file is parsed, because
 // they may contain quotes and braces.
-var templates = lazyregexp.New(`\$\{\{[^\n]*?\}\}`)
+var templates = regexp.MustCompile(`\$\{\{[^\n]*?\}\}`)
 
 // templateValue replaces a template.
 const templateValue = "⟪value⟫"
 
-func withoutTemplates(doc []byte) []byte { return templates().ReplaceAll(doc, []byte(templateValue)) }
+func withoutTemplates(doc []byte) []byte { return templates.ReplaceAll(doc, []byte(templateValue)) }
 
 // externalReferences matches references to values outside of the file: templates, secrets in a
 // vault, variables of a shell such as $KEY and ${KEY}, and whole values that are to be replaced,
 // such as %KEY% and <your key>.
-var externalReferences = lazyregexp.New(
+var externalReferences = regexp.MustCompile(
 	templateValue + `|\{vault://|\{\{|\$\{|(?:^|[\s:/@=])\$[A-Za-z_]|^%+[A-Z][A-Z0-9_]*%+$|^<[A-Za-z_ -]+>$`,
 )
 
@@ -250,5 +250,5 @@ func holdsReference(n *yaml.Node) bool {
 			return followAlias(item).Kind == yaml.ScalarNode && holdsReference(item)
 		})
 	}
-	return n.Kind == yaml.ScalarNode && externalReferences().MatchString(n.Value)
+	return n.Kind == yaml.ScalarNode && externalReferences.MatchString(n.Value)
 }

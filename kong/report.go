@@ -3,10 +3,9 @@ package kong
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // Note describes a difference between the Kong file and the result.
@@ -108,6 +107,6 @@ func Annotate(doc []byte, notes []Note) []byte {
 // sorted puts notes about closed routes first, because these must be solved before the
 // migration.
 func sorted(notes []Note) []Note {
-	compactsort.SortStableFunc(notes, func(a, b Note) int { return cmp.Compare(oneIf(b.Closed), oneIf(a.Closed)) })
+	slices.SortStableFunc(notes, func(a, b Note) int { return cmp.Compare(oneIf(b.Closed), oneIf(a.Closed)) })
 	return notes
 }

@@ -81,17 +81,11 @@ func Open(out io.Writer, cfg Config) *Log {
 	zerolog.TimeFieldFormat = untilSecond + "000" + zone
 	zerolog.ErrorMarshalFunc = shortError
 	file := &shared{out: out}
-	// Separate allocations would each start a garbage collection. The runtime must then clear a buffer that begins in
-	// freed memory, which makes all of it resident.
-	memory := make([]byte, 2*(eventBufferSize+requestBufferSize))
-	forEvents := memory[:2*eventBufferSize]
-	forRequests := memory[2*eventBufferSize:]
-	l := &Log{writers: []*writer{newWriter(file, forEvents)}}
+	l := &Log{writers: []*writer{newWriter(file, eventBufferSize)}}
 	if cfg.AccessFile == nil {
-		l.writers = append(l.writers, newWriter(file, forRequests))
+		l.writers = append(l.writers, newWriter(file, requestBufferSize))
 	} else { // few requests are still logged to out, so the file gets the large buffer
-		forFew := make([]byte, 2*eventBufferSize)
-		l.writers = append(l.writers, newWriter(file, forFew), newWriter(cfg.AccessFile, forRequests))
+		l.writers = append(l.writers, newWriter(file, eventBufferSize), newWriter(cfg.AccessFile, requestBufferSize))
 	}
 	l.Access = l.writers[len(l.writers)-1]
 	form := func(w io.Writer) io.Writer {

@@ -52,7 +52,7 @@ func running(f func(context.Context)) (stop func()) {
 
 func TestEveryLineIsWrittenWholeAndInTheOrderOfItsWriter(t *testing.T) {
 	f := &file{}
-	w := newWriter(f, make([]byte, 128<<10))
+	w := newWriter(f, 64<<10)
 	stop := running(w.run)
 	const writers, lines = 8, 5000
 	var all sync.WaitGroup
@@ -222,7 +222,7 @@ func TestALineDoesNotAllocate(t *testing.T) {
 }
 
 func BenchmarkWrite(b *testing.B) {
-	w := newWriter(io.Discard, make([]byte, 2*requestBufferSize))
+	w := newWriter(io.Discard, requestBufferSize)
 	defer running(w.run)()
 	line := []byte(strings.Repeat("x", 500) + "\n")
 	b.ReportAllocs()

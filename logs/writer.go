@@ -24,16 +24,14 @@ type writer struct {
 	dropped  atomic.Uint64                // lines
 }
 
-// newWriter returns a writer whose two buffers are the halves of memory.
-func newWriter(out io.Writer, memory []byte) *writer {
-	size := len(memory) / 2
+func newWriter(out io.Writer, size int) *writer {
 	w := &writer{
 		out:      out,
 		hasLines: make(chan struct{}, 1),
 		halfFull: make(chan struct{}, 1),
-		spare:    memory[size:],
+		spare:    make([]byte, size),
 	}
-	w.buffer.Store(&appendBuffer{data: memory[:size]})
+	w.buffer.Store(&appendBuffer{data: make([]byte, size)})
 	return w
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // ServedCertificates implements admin.CertificateLister.
@@ -25,7 +24,7 @@ func (n *Node) ServedCertificates() []api.ServedCertificate {
 			})
 		}
 	}
-	compactsort.SortFunc(all, func(a, b api.ServedCertificate) int {
+	slices.SortFunc(all, func(a, b api.ServedCertificate) int {
 		return cmp.Or(a.Until.Compare(b.Until), slices.Compare(a.Names, b.Names))
 	})
 	return all

@@ -3,10 +3,10 @@ package node
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/doctor"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/internal/members"
 )
@@ -35,7 +35,7 @@ func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
 		}
 		round.Answers = append(round.Answers, doctor.NodeReport{Facts: a.Value, Asked: a.Sent, Answered: a.Received})
 	}
-	compactsort.SortFunc(unanswered, func(a, b api.Unanswered) int { return cmp.Compare(a.Node, b.Node) })
+	slices.SortFunc(unanswered, func(a, b api.Unanswered) int { return cmp.Compare(a.Node, b.Node) })
 	for _, u := range unanswered {
 		info := m.Find(u.Node)
 		if info.Alive() && info.Report.IsUnsupported() {

@@ -15,7 +15,6 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/doctor"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/limitwaits"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/internal/routetrends"
@@ -204,7 +203,7 @@ func keepWorstUpstreams(f *doctor.Facts) {
 			f.EndpointCount += count
 		}
 	}
-	compactsort.SortStableFunc(f.Upstreams, func(a, b doctor.Upstream) int { return problemCount(b) - problemCount(a) })
+	slices.SortStableFunc(f.Upstreams, func(a, b doctor.Upstream) int { return problemCount(b) - problemCount(a) })
 	f.Upstreams = f.Upstreams[:min(len(f.Upstreams), maxUpstreams)]
 }
 
@@ -377,7 +376,7 @@ func (n *Node) automaticCertificates(most int) (all []doctor.Certificate) {
 			Renew: c.Renew,
 		})
 	}
-	compactsort.SortFunc(all, func(a, b doctor.Certificate) int {
+	slices.SortFunc(all, func(a, b doctor.Certificate) int {
 		return cmp.Or(a.ReplaceBy().Compare(b.ReplaceBy()), cmp.Compare(a.Names, b.Names))
 	})
 	return all[:min(len(all), most)]
@@ -421,7 +420,7 @@ func trafficHistory(traffic *telemetry.Traffic) []doctor.Traffic {
 			UsualErrors: h.UsualErrors,
 		})
 	}
-	compactsort.SortFunc(all, func(a, b doctor.Traffic) int {
+	slices.SortFunc(all, func(a, b doctor.Traffic) int {
 		return cmp.Or(
 			cmp.Compare(max(b.Rate, b.UsualRate), max(a.Rate, a.UsualRate)),
 			cmp.Compare(a.Route, b.Route),

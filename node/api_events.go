@@ -9,7 +9,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/node/calls"
 )
 
@@ -40,7 +39,7 @@ func (n *Node) Events(ctx context.Context, mesh bool) api.Events {
 	} else {
 		all.Events = append(all.Events, n.recentEvents(maxEvents)...)
 	}
-	compactsort.SortStableFunc(all.Events, func(a, b api.Event) int { return b.Time.Compare(a.Time) })
+	slices.SortStableFunc(all.Events, func(a, b api.Event) int { return b.Time.Compare(a.Time) })
 	all.Events = all.Events[:min(len(all.Events), maxEvents)]
 	return all
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/datadir"
 )
@@ -68,7 +67,7 @@ func (g *gossipKeys) list(ctx context.Context) (api.GossipKeys, error) {
 			mergeKey(&all, a.Node, k)
 		}
 	}
-	compactsort.SortFunc(all.Keys, func(a, b api.GossipKey) int {
+	slices.SortFunc(all.Keys, func(a, b api.GossipKey) int {
 		return cmp.Or(
 			cmp.Compare(len(b.Primary), len(a.Primary)),
 			cmp.Compare(len(b.Nodes), len(a.Nodes)),

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/node/calls"
 )
 
@@ -29,7 +28,7 @@ func (n *Node) FailedMembers(ctx context.Context) []api.Member {
 			failed = append(failed, m)
 		}
 	}
-	compactsort.SortFunc(failed, func(a, b api.Member) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(failed, func(a, b api.Member) int { return cmp.Compare(a.Name, b.Name) })
 	return failed
 }
 

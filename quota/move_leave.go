@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/quota/internal/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
@@ -82,7 +81,7 @@ func (hs *homes) sortByUse(now time.Duration, keys []Key) {
 	for i, k := range keys {
 		all[i] = keyUse{k, hs.useAtStake(now, k)}
 	}
-	compactsort.SortFunc(all, func(a, b keyUse) int { return cmp.Compare(b.use, a.use) })
+	slices.SortFunc(all, func(a, b keyUse) int { return cmp.Compare(b.use, a.use) })
 	for i := range all {
 		keys[i] = all[i].key
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/quota/internal/peers"
 )
 
@@ -70,7 +69,7 @@ func (e *Engine) sendBatch(now time.Duration, batch handoverBatch) {
 		batch.at = now + after
 		e.handoverRetries = append(e.handoverRetries, batch)
 	}
-	compactsort.SortStableFunc(e.handoverRetries, func(a, b handoverBatch) int { return int(a.at - b.at) })
+	slices.SortStableFunc(e.handoverRetries, func(a, b handoverBatch) int { return int(a.at - b.at) })
 }
 
 // handOver returns the handovers of those keys whose home is another node now. A key that is not handed

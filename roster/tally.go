@@ -11,7 +11,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/state/protofields"
 )
 
@@ -66,7 +65,7 @@ const (
 // nodes, but does not modify them.
 func (t *Tally) Update(now time.Time, self string, nodes []Served) {
 	if byID := func(a, b Served) int { return cmp.Compare(a.ID, b.ID) }; !slices.IsSortedFunc(nodes, byID) {
-		nodes = compactsort.SortedFunc(slices.Values(nodes), byID)
+		nodes = slices.SortedFunc(slices.Values(nodes), byID)
 	}
 	var hash xxhash.Digest
 	for _, n := range nodes {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/routetable/check"
 	"github.com/meshgw/meshgw/routetable/match"
 )
@@ -112,7 +111,7 @@ func (e *HeaderEdit) then(next *HeaderEdit) *HeaderEdit {
 	both := func(first, second []Field) []Field {
 		kept := slices.DeleteFunc(slices.Clone(first), func(f Field) bool { return next.names(f.Name) })
 		all := append(kept, second...)
-		compactsort.SortStableFunc(all, func(a, b Field) int { return strings.Compare(a.Name, b.Name) })
+		slices.SortStableFunc(all, func(a, b Field) int { return strings.Compare(a.Name, b.Name) })
 		return all
 	}
 	return &HeaderEdit{
@@ -202,7 +201,7 @@ func sortedFields(m map[string]string) []Field {
 	for name, value := range m {
 		out = append(out, Field{Name: strings.ToLower(name), Value: value})
 	}
-	compactsort.SortFunc(out, func(a, b Field) int {
+	slices.SortFunc(out, func(a, b Field) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Value, b.Value))
 	})
 	return out

@@ -5,8 +5,6 @@ import (
 	"net/netip"
 	"slices"
 	"time"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // Summary has the fields of a stored record by which a search selects it. Its slices are valid only during the call
@@ -29,7 +27,7 @@ func (g *Ring) Search(since time.Time, limit int, match func(*Summary) bool) []R
 	var found []Record
 	for i := range g.shards {
 		found = append(found, g.shards[i].search(since.UnixNano(), limit, match)...)
-		compactsort.SortStableFunc(found, func(a, b Record) int { return b.End().Compare(a.End()) })
+		slices.SortStableFunc(found, func(a, b Record) int { return b.End().Compare(a.End()) })
 		if limit > 0 && len(found) >= limit {
 			found = found[:limit]
 			since = found[limit-1].End()

@@ -3,11 +3,10 @@ package trial
 import (
 	"cmp"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // Bucket sums what the clients of one bucket met on the routes that the candidate changes.
@@ -158,7 +157,7 @@ type Counts struct {
 
 // sortExamples puts the most frequent ones first.
 func sortExamples(all []Example) {
-	compactsort.SortFunc(all, func(a, b Example) int {
+	slices.SortFunc(all, func(a, b Example) int {
 		return cmp.Or(
 			cmp.Compare(b.Count, a.Count),
 			cmp.Compare(a.Outcome, b.Outcome),

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // scored is a bucket with clients, and how badly they fared.
@@ -40,7 +38,7 @@ func ranksHigher(all []scored, alpha float64) bool {
 	if chosen == 0 || chosen == n {
 		return false
 	}
-	compactsort.SortFunc(all, func(a, b scored) int { return cmp.Compare(a.score, b.score) })
+	slices.SortFunc(all, func(a, b scored) int { return cmp.Compare(a.score, b.score) })
 	ranks := make([]int, n) // twice the mean rank of equal scores, so that all are whole numbers
 	sum := 0
 	spread := 0.0

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // Set has the trials of the mesh and their state at each node. It implements gossip.State, and is
@@ -227,7 +226,7 @@ func (s *Set) All() []Known {
 		}
 		all = append(all, k)
 	}
-	compactsort.SortFunc(all, func(a, b Known) int {
+	slices.SortFunc(all, func(a, b Known) int {
 		return cmp.Or(a.stamp().Compare(b.stamp()), strings.Compare(a.Seed, b.Seed))
 	})
 	return all

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,7 +13,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 func limitsCommand() *cobra.Command {
@@ -141,7 +141,7 @@ To find the key for a value that you know, give the whole value as KEY.`,
 
 // printLimits begins with the limits that reject the most requests now. The other limits keep their order.
 func printLimits(w io.Writer, limits []api.LimitUse) error {
-	compactsort.SortStableFunc(
+	slices.SortStableFunc(
 		limits,
 		func(a, b api.LimitUse) int { return cmp.Compare(rejectedRate(b), rejectedRate(a)) },
 	)

@@ -16,7 +16,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 func requestsCommand() *cobra.Command {
@@ -137,7 +136,7 @@ func printRequest(t io.Writer, r api.ListedRequest) {
 func printHorizons(w io.Writer, nodes []api.RequestHorizon) {
 	const most = 10
 	if len(nodes) > most {
-		compactsort.SortStableFunc(nodes, func(a, b api.RequestHorizon) int {
+		slices.SortStableFunc(nodes, func(a, b api.RequestHorizon) int {
 			return cmp.Compare(a.AllSeconds, b.AllSeconds)
 		})
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // trouble is what is wrong with a member, an upstream or an endpoint. Lower values are worse.
@@ -24,7 +23,7 @@ const (
 
 // worstFirst returns a sorted copy of items. Items with the same trouble keep their order.
 func worstFirst[T any](items []T, troubleOf func(T) trouble) []T {
-	return compactsort.SortedStableFunc(slices.Values(items), func(a, b T) int {
+	return slices.SortedStableFunc(slices.Values(items), func(a, b T) int {
 		return cmp.Compare(troubleOf(a), troubleOf(b))
 	})
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/csv"
 	"io"
+	"regexp"
 	"strconv"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/text/lazyregexp"
 )
 
 // allTenantUsage joins all pages of a month's usage. An empty month means the current month.
@@ -93,16 +93,16 @@ const monthNames = `(jan|feb|mar|apr|may|jun|jul|aug|sept?|oct|nov|dec|` +
 
 var (
 	// convertedCell matches what spreadsheets take for a formula, a number, a date or a truth value.
-	convertedCell = lazyregexp.New(`(?i)^([-=+@\s].*|[0-9][-0-9.]*(e-?[0-9]+)?|true|false|` +
+	convertedCell = regexp.MustCompile(`(?i)^([-=+@\s].*|[0-9][-0-9.]*(e-?[0-9]+)?|true|false|` +
 		monthNames + `[-.]?[0-9][-0-9.]*|[0-9]+[-.]?` + monthNames + `[-0-9.]*)$`)
 
 	// plainInteger matches the numbers that spreadsheets show and save as they were written.
-	plainInteger = lazyregexp.New(`^(0|[1-9][0-9]{0,10})$`)
+	plainInteger = regexp.MustCompile(`^(0|[1-9][0-9]{0,10})$`)
 )
 
 // spreadsheetText puts an apostrophe before a text that a spreadsheet would change, such as 007 or 1e5.
 func spreadsheetText(text string) string {
-	if convertedCell().MatchString(text) && !plainInteger().MatchString(text) {
+	if convertedCell.MatchString(text) && !plainInteger.MatchString(text) {
 		return "'" + text
 	}
 	return text

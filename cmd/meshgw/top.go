@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -13,7 +14,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 func topCommand() *cobra.Command {
@@ -94,7 +94,7 @@ func printTraffic(w io.Writer, traffic api.Traffic, order string, rows int) erro
 		printf(t, "\t\t\t\t\t\t\t\nROUTE\tREQUESTS/S\tERRORS/S\tP50 MS\tP90 MS\tP99 MS\t4XX/S\t\n")
 	}
 	routes := traffic.Routes
-	compactsort.SortStableFunc(routes, func(a, b api.RouteTraffic) int {
+	slices.SortStableFunc(routes, func(a, b api.RouteTraffic) int {
 		return cmp.Compare(sortValue(b, order), sortValue(a, order))
 	})
 	for _, r := range routes[:min(len(routes), max(rows, 0))] {

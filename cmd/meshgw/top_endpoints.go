@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // endpointView says which endpoints to print.
@@ -55,7 +55,7 @@ func (v endpointView) print(w io.Writer, traffic api.EndpointTraffic) error {
 	printf(w, "requests from %s, with the rates of the last %.0f s\n", count(traffic.Nodes, "node"), traffic.Seconds)
 	t := newTable(w)
 	printf(t, "ENDPOINT\tUPSTREAM\tREGION\tREQUESTS/S\tSHARE\tERRORS/S\tMEAN LATENCY\tREQUESTS\tERRORS\n")
-	compactsort.SortStableFunc(traffic.Endpoints, func(a, b api.EndpointRates) int {
+	slices.SortStableFunc(traffic.Endpoints, func(a, b api.EndpointRates) int {
 		return cmp.Compare(v.sortValue(b), v.sortValue(a))
 	})
 	for _, e := range traffic.Endpoints[:min(len(traffic.Endpoints), v.rows)] {

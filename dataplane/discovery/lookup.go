@@ -12,7 +12,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/routetable/canonical"
 )
 
@@ -108,7 +107,7 @@ func readSRV(answer *dns.Msg) (records []dns.SRV, ttl time.Duration, err error) 
 	if len(records) == 0 && offered {
 		return nil, 0, errors.New("no SRV record")
 	}
-	compactsort.SortFunc(records, func(a, b dns.SRV) int {
+	slices.SortFunc(records, func(a, b dns.SRV) int {
 		return cmp.Or(
 			cmp.Compare(a.Target, b.Target),
 			cmp.Compare(a.Port, b.Port),

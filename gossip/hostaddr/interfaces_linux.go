@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // Interfaces returns the interfaces of this machine that are up.
@@ -28,7 +26,7 @@ func Interfaces() ([]Interface, error) {
 		n.Default4 = n.Name == default4
 		n.Default6 = n.Name == default6
 		n.Bridge = isContainerBridge(system, n.Name)
-		compactsort.SortStableFunc(n.Addrs, func(a, b netip.Addr) int { return cmp.Compare(unwanted[a], unwanted[b]) })
+		slices.SortStableFunc(n.Addrs, func(a, b netip.Addr) int { return cmp.Compare(unwanted[a], unwanted[b]) })
 		n.Addrs = slices.DeleteFunc(n.Addrs, func(ip netip.Addr) bool { return unwanted[ip] == unusable })
 	}
 	return all, nil

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // Bounds of the invitations of one node.
@@ -83,7 +83,7 @@ func (all invitations) open(now time.Time) []api.OpenInvitation {
 			})
 		}
 	}
-	compactsort.SortFunc(list, func(a, b api.OpenInvitation) int {
+	slices.SortFunc(list, func(a, b api.OpenInvitation) int {
 		return cmp.Or(a.Expires.Compare(b.Expires), cmp.Compare(a.ID, b.ID))
 	})
 	return list

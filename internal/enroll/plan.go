@@ -11,7 +11,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // A step is one round of a revocation. All remaining nodes finish a step before any node begins the next step,
@@ -175,7 +174,7 @@ func (s *state) prepare(o order) (err error) {
 func (p plan) report(revoked string) api.Revocation {
 	r := api.Revocation{Node: revoked, LeftOut: append([]string{}, p.leftOut...)}
 	byName := func(a, b pin) int { return strings.Compare(a.Name, b.Name) }
-	for _, kept := range compactsort.SortedFunc(maps.Values(p.remaining), byName) {
+	for _, kept := range slices.SortedFunc(maps.Values(p.remaining), byName) {
 		r.Remaining = append(r.Remaining, api.EnrolledNode{Name: kept.Name, InvitedBy: kept.InvitedBy})
 	}
 	return r

@@ -10,7 +10,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/config"
 )
@@ -55,7 +54,7 @@ func (n *Node) claimName(running []gossip.Member, c claim) bool {
 	defer cancel()
 	byName := func(a, b gossip.Member) int { return cmp.Compare(a.Name, b.Name) }
 	grants := 0
-	for _, m := range compactsort.SortedFunc(slices.Values(running), byName) {
+	for _, m := range slices.SortedFunc(slices.Values(running), byName) {
 		if grants == claimKeepers || ctx.Err() != nil {
 			break
 		}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"time"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // Route has the recent requests of one route, on one node or on several. The route without a name has the requests that
@@ -49,7 +47,7 @@ func (r *Route) Merge(o *Route) {
 			r.Changes = append(r.Changes, e)
 		}
 	}
-	compactsort.SortStableFunc(r.Changes, func(a, b Effect) int { return cmp.Compare(a.Age, b.Age) })
+	slices.SortStableFunc(r.Changes, func(a, b Effect) int { return cmp.Compare(a.Age, b.Age) })
 }
 
 // Failing returns the window with the higher share of failed requests, and whether that share is a problem. The last

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // maxSumPart is the size of a part of a sum, so that each fits into a packet: what does not has to be fetched.
@@ -61,7 +60,7 @@ func (h *State) sumOf(id string) (sum failover.Loads) {
 	}
 	// After a change of the table, an upstream can be in two parts until both have arrived.
 	byName := func(a, b failover.Load) int { return strings.Compare(a.Upstream, b.Upstream) }
-	compactsort.SortStableFunc(sum.Loads, byName)
+	slices.SortStableFunc(sum.Loads, byName)
 	sum.Loads = slices.CompactFunc(sum.Loads, func(a, b failover.Load) bool { return byName(a, b) == 0 })
 	return sum.Sorted()
 }

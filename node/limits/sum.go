@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/node/internal/requests"
 )
 
@@ -111,7 +110,7 @@ func (s *Sum) Limits(unanswered []api.Unanswered) []api.LimitUse {
 		l.Keys = busiest(l.Keys)
 		l.Rejected = requests.MostRejected(l.Rejected)
 		for _, k := range l.Keys {
-			compactsort.SortFunc(k.Users, func(a, b api.LimitUser) int {
+			slices.SortFunc(k.Users, func(a, b api.LimitUser) int {
 				return cmp.Or(
 					cmp.Compare(b.Rate, a.Rate),
 					cmp.Compare(b.Demand, a.Demand),

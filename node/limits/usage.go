@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // maxShownKeys is how many keys of a limit are shown.
@@ -74,7 +73,7 @@ func matchingKeys(limit string, keys []api.LimitKey, asked string, forms ...stri
 
 // busiest returns the keys to show, ordered by their used cost or else by their measured rate. The demand breaks ties.
 func busiest(keys []api.LimitKey) []api.LimitKey {
-	compactsort.SortFunc(keys, func(a, b api.LimitKey) int {
+	slices.SortFunc(keys, func(a, b api.LimitKey) int {
 		return cmp.Or(
 			cmp.Compare(b.Used, a.Used),
 			cmp.Compare(b.Rate, a.Rate),

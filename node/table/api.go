@@ -16,7 +16,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
 	"github.com/meshgw/meshgw/routetable/routefile"
@@ -235,7 +234,7 @@ func (r *Routes) fileWarnings(p *replica.PreparedEdit) (warnings []api.Mistake) 
 	watched := r.hooks.WatchedFiles()
 	owners := p.Sources()
 	changed := map[string][]sourceObject{}
-	for _, id := range compactsort.SortedFunc(maps.Keys(owners), routetable.ID.Compare) {
+	for _, id := range slices.SortedFunc(maps.Keys(owners), routetable.ID.Compare) {
 		changed[owners[id]] = append(changed[owners[id]], sourceObject{ID: id.String()})
 	}
 	for _, file := range slices.Sorted(maps.Keys(changed)) {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/history"
@@ -229,7 +228,7 @@ func byRate(counts map[string]telemetry.Count) []api.RouteTraffic {
 	for route, count := range counts {
 		all = append(all, api.RouteTraffic{Route: route, TrafficRates: ratesOf(count)})
 	}
-	compactsort.SortFunc(all, func(a, b api.RouteTraffic) int {
+	slices.SortFunc(all, func(a, b api.RouteTraffic) int {
 		return cmp.Or(cmp.Compare(b.RPS, a.RPS), cmp.Compare(a.Route, b.Route))
 	})
 	return all

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/state/confirm"
 	"github.com/meshgw/meshgw/node/table"
 	"github.com/meshgw/meshgw/routetable"
@@ -306,7 +305,7 @@ func (t *Trials) Show() api.Trials {
 			shown.Running = new(t.ShowTrial(&k)) // the first one to begin is the last here
 		}
 	}
-	compactsort.SortStableFunc(shown.Ended, func(a, b api.Trial) int { return b.End.At.Compare(a.End.At) })
+	slices.SortStableFunc(shown.Ended, func(a, b api.Trial) int { return b.End.At.Compare(a.End.At) })
 	return shown
 }
 

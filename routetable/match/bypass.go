@@ -6,7 +6,6 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/routetable/internal/pathsearch"
 )
 
@@ -116,7 +115,7 @@ func indexRivals[R any](open []*Route[R]) *rivalIndex[R] {
 }
 
 func (list rivalList[R]) sort() {
-	compactsort.SortStableFunc(list, func(a, b rival[R]) int {
+	slices.SortStableFunc(list, func(a, b rival[R]) int {
 		if a.start != b.start {
 			return strings.Compare(a.start, b.start)
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // Gate decides whether a Store serves a new table. While it does not, the old table stays in
@@ -141,7 +140,7 @@ func (s *state) writesSince(changesets map[string]uint64) (all Writes) {
 	for stamp, n := range objects {
 		all = append(all, Write{stamp, n})
 	}
-	compactsort.SortFunc(all, func(a, b Write) int { return b.Stamp.Compare(a.Stamp) })
+	slices.SortFunc(all, func(a, b Write) int { return b.Stamp.Compare(a.Stamp) })
 	return all[:min(len(all), maxWrites)]
 }
 

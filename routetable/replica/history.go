@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -48,7 +47,7 @@ func (s *Store) Diff(from, to crdt.Stamp) ([]Change, error) {
 	var out []Change
 	keys := maps.Clone(before)
 	maps.Copy(keys, after)
-	for _, k := range compactsort.SortedFunc(maps.Keys(keys), routetable.ID.Compare) {
+	for _, k := range slices.SortedFunc(maps.Keys(keys), routetable.ID.Compare) {
 		if string(before[k]) != string(after[k]) {
 			out = append(out, change(k, before[k], after[k], crdt.Stamp{}))
 		}
@@ -66,7 +65,7 @@ func (s *Store) SpecAt(version crdt.Stamp) (*routetable.Spec, error) {
 	}
 	spec := new(routetable.Spec)
 	var objects objectReader
-	for _, k := range compactsort.SortedFunc(maps.Keys(content), routetable.ID.Compare) {
+	for _, k := range slices.SortedFunc(maps.Keys(content), routetable.ID.Compare) {
 		if o, err := objects.read(k.Kind, content[k]); err == nil {
 			spec.Add(o)
 		}

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -190,7 +190,7 @@ func (s *state) appendWrite(writes []write, k routetable.ID, data []byte, source
 func (s *state) commit(node string, c *changeset) *state {
 	c.stamp = crdt.Stamp{Version: s.highest() + 1, Node: node}
 	c.dependsOn = s.recent()
-	compactsort.SortFunc(c.writes, func(a, b write) int { return a.Compare(b.ID) })
+	slices.SortFunc(c.writes, func(a, b write) int { return a.Compare(b.ID) })
 	var objects objectReader
 	for _, w := range c.writes {
 		w.stamp = c.stamp

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -32,7 +31,7 @@ func (s *Store) Rollback(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 	}
 	var writes []write
 	var warnings routetable.Problems
-	for _, id := range compactsort.SortedFunc(maps.Keys(then.changed), routetable.ID.Compare) {
+	for _, id := range slices.SortedFunc(maps.Keys(then.changed), routetable.ID.Compare) {
 		old := then.changed[id]
 		if isProgram(old.source) {
 			old.data = nil // people had no object of this name

@@ -3,9 +3,9 @@ package replica
 import (
 	"encoding/json"
 	"maps"
+	"slices"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -39,7 +39,7 @@ func (s *Store) Unserved() []Unserved {
 			out = append(out, Unserved{Object: r.Spec.ID().String(), Stamp: r.Stamp, Reason: r.Broken})
 		}
 	}
-	for _, stamp := range compactsort.SortedFunc(maps.Keys(st.blocked), crdt.Stamp.Compare) {
+	for _, stamp := range slices.SortedFunc(maps.Keys(st.blocked), crdt.Stamp.Compare) {
 		out = append(out, Unserved{
 			Stamp:  stamp,
 			Reason: "changeset " + stamp.String() + " waits for earlier changesets that have not arrived",

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -401,7 +400,7 @@ func sortedByPosition(problems routetable.Problems, files []Source) routetable.P
 	for i, f := range files {
 		place[f.Name] = i
 	}
-	compactsort.SortStableFunc(problems, func(a, b routetable.Problem) int {
+	slices.SortStableFunc(problems, func(a, b routetable.Problem) int {
 		return cmp.Or(
 			cmp.Compare(place[a.File], place[b.File]),
 			cmp.Compare(a.Line, b.Line),

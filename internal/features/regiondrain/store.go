@@ -4,13 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/state/owned"
 	"github.com/meshgw/meshgw/internal/state/saved"
 )
@@ -96,7 +96,7 @@ func (s *store) isDrained(region, upstream string) bool {
 func (s *store) list() []api.RegionDrain {
 	byKey := func(a, b api.RegionScope) int { return strings.Compare(keyOf(a), keyOf(b)) }
 	all := []api.RegionDrain{}
-	for _, scope := range compactsort.SortedFunc(maps.Keys(*s.index.Load()), byKey) {
+	for _, scope := range slices.SortedFunc(maps.Keys(*s.index.Load()), byKey) {
 		if d, ok := s.find(scope); ok {
 			all = append(all, d)
 		}

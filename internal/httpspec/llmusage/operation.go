@@ -1,9 +1,8 @@
 package llmusage
 
 import (
+	"regexp"
 	"strings"
-
-	"github.com/meshgw/meshgw/internal/text/lazyregexp"
 )
 
 // Operation is what a POST request does, according to its path.
@@ -20,7 +19,7 @@ const (
 
 // The patterns match the end of a path, because providers and proxies put different prefixes before it.
 var (
-	freePath = lazyregexp.New(pathEnding(
+	freePath = regexp.MustCompile(pathEnding(
 		// Counting tokens and rendering prompts.
 		`count_tokens`, `input_tokens`, `[^/]+:(countTokens|computeTokens)`,
 		`tokenize`, `detokenize`, `apply-template`, `completions/render`,
@@ -35,13 +34,13 @@ var (
 		`ping`, `(un)?load_lora_adapter`, `lora-adapters`, `props`, `slots/\d+`, `models/(un)?load`,
 		`api/(show|pull|push|create|copy|blobs/[^/]+)`,
 	))
-	updatePath = lazyregexp.New(pathEnding(
+	updatePath = regexp.MustCompile(pathEnding(
 		`cancel`, `[^/]+:cancel`, `chat/completions/chatcmpl-[\w-]+`, `runs/run_[\w-]+`,
 	))
-	conversationPath = lazyregexp.New(pathEnding(`conversations(/conv_[\w-]+)?`))
+	conversationPath = regexp.MustCompile(pathEnding(`conversations(/conv_[\w-]+)?`))
 
 	// modelInPath finds the model of Gemini, the deployment of Azure, or the model of Bedrock.
-	modelInPath = lazyregexp.New(`/models/([^/]+):\w+$|/(?:deployments|model)/([^/]+)/`)
+	modelInPath = regexp.MustCompile(`/models/([^/]+):\w+$|/(?:deployments|model)/([^/]+)/`)
 )
 
 // DependsOnBody reports whether the operation is free only if its request has no work for a model.
@@ -56,11 +55,11 @@ func OperationAt(path string) Operation {
 	switch {
 	case strings.HasSuffix(strings.ToLower(strings.TrimRight(path, "/")), "/completions"): // some servers ignore the case
 		return Completion
-	case freePath().MatchString(path):
+	case freePath.MatchString(path):
 		return Free
-	case updatePath().MatchString(path):
+	case updatePath.MatchString(path):
 		return Update
-	case conversationPath().MatchString(path):
+	case conversationPath.MatchString(path):
 		return Conversation
 	}
 	return Paid

@@ -87,7 +87,7 @@ func (r *Request) Model(path string) string {
 		return ""
 	}
 	model := r.model
-	for _, found := range modelInPath().FindAllStringSubmatch(path, -1) {
+	for _, found := range modelInPath.FindAllStringSubmatch(path, -1) {
 		inPath := found[1] + found[2]
 		if len(inPath) > longestToken || (model != "" && strings.TrimPrefix(model, "models/") != inPath) {
 			return ""

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/state/owned"
 )
 
@@ -48,7 +47,7 @@ func (s *Sets) Values() *owned.Map { return s.values }
 // Entry checks the part of a set, and returns its key and value in the replicated map.
 func Entry(name string, p Part) (key string, v owned.Value, err error) {
 	p.Addresses = slices.Clone(p.Addresses)
-	compactsort.SortFunc(p.Addresses, Address.compare)
+	slices.SortFunc(p.Addresses, Address.compare)
 	p.Addresses = slices.Compact(p.Addresses)
 	v = owned.Value{Source: p.Source, Content: encode(&p)}
 	return Key(name, p.Region), v, errors.Join(CheckName(name), p.check())
@@ -112,7 +111,7 @@ func (s *Sets) update(name, region string) {
 		}
 		return
 	}
-	compactsort.SortFunc(parts, func(a, b Part) int { return strings.Compare(a.Region, b.Region) })
+	slices.SortFunc(parts, func(a, b Part) int { return strings.Compare(a.Region, b.Region) })
 	s.parts[name] = parts
 }
 

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-
-	"github.com/meshgw/meshgw/internal/compactsort"
 )
 
 // ID identifies an established mesh. A young mesh has the ID zero.
@@ -73,7 +71,7 @@ func (m identity) with(merges ...merge) identity {
 	if len(all) == 0 {
 		return m
 	}
-	compactsort.SortFunc(
+	slices.SortFunc(
 		all,
 		func(a, b merge) int { return cmp.Or(cmp.Compare(a.Into, b.Into), cmp.Compare(a.From, b.From)) },
 	)

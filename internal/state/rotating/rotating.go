@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/internal/state/states"
@@ -237,7 +236,7 @@ func (k *Keys) update() {
 			next.keys = append(next.keys, key{id, secret, created})
 		}
 	}
-	compactsort.SortStableFunc(next.keys, func(a, b key) int { return a.created.Compare(b.created) })
+	slices.SortStableFunc(next.keys, func(a, b key) int { return a.created.Compare(b.created) })
 	close(k.set.Swap(next).replaced)
 	if k.file != nil {
 		k.file.Touch()

@@ -1,10 +1,6 @@
 package e2e
 
-import (
-	"os"
-
-	"golang.org/x/sys/unix"
-)
+import "golang.org/x/sys/unix"
 
 // setSoftLimit changes a resource limit of a running process, and returns the previous value.
 func setSoftLimit(pid, resource int, value uint64) (previous uint64, err error) {
@@ -15,8 +11,4 @@ func setSoftLimit(pid, resource int, value uint64) (previous uint64, err error) 
 	previous = limit.Cur
 	limit.Cur = min(value, limit.Max)
 	return previous, unix.Prlimit(pid, resource, &limit, nil)
-}
-
-func dropFromPageCache(f *os.File) error {
-	return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
 }

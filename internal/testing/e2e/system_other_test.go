@@ -2,13 +2,8 @@
 
 package e2e
 
-import (
-	"errors"
-	"os"
-)
+import "errors"
 
-// Only the smoke tests run on other systems than Linux, and they call neither of these functions.
+// Only the smoke tests run on other systems than Linux, and they do not call this function.
 
 func setSoftLimit(int, int, uint64) (uint64, error) { return 0, errors.ErrUnsupported }
-
-func dropFromPageCache(*os.File) error { return errors.ErrUnsupported }

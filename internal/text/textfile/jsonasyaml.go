@@ -3,10 +3,9 @@ package textfile
 import (
 	"bytes"
 	"fmt"
+	"regexp"
 	"strconv"
 	"unicode/utf16"
-
-	"github.com/meshgw/meshgw/internal/text/lazyregexp"
 )
 
 // JSONAsYAML escapes JSON that the YAML parser does not accept: some line breaks, and
@@ -19,8 +18,8 @@ func JSONAsYAML(data []byte) []byte {
 	if !bytes.Contains(data, []byte(`\u`)) {
 		return data
 	}
-	return surrogates().ReplaceAllFunc(data, func(pair []byte) []byte {
-		m := surrogates().FindSubmatch(pair)
+	return surrogates.ReplaceAllFunc(data, func(pair []byte) []byte {
+		m := surrogates.FindSubmatch(pair)
 		if len(m[1])%2 == 1 {
 			return pair // the backslash is escaped
 		}
@@ -30,7 +29,7 @@ func JSONAsYAML(data []byte) []byte {
 	})
 }
 
-var surrogates = lazyregexp.New(`(?i)(\\*)\\u(d[89ab][0-9a-f]{2})\\u(d[c-f][0-9a-f]{2})`)
+var surrogates = regexp.MustCompile(`(?i)(\\*)\\u(d[89ab][0-9a-f]{2})\\u(d[c-f][0-9a-f]{2})`)
 
 // EscapeBreaks escapes characters that are valid in JSON strings but not in YAML: other
 // line breaks, noncharacters and byte order marks. They occur only within strings.

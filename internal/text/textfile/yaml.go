@@ -2,9 +2,8 @@ package textfile
 
 import (
 	"bytes"
+	"regexp"
 	"unicode/utf8"
-
-	"github.com/meshgw/meshgw/internal/text/lazyregexp"
 )
 
 // DecodeYAML does the same as DecodeUTF8, and cleans up YAML or JSON: where the syntax
@@ -16,13 +15,13 @@ func DecodeYAML(data []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if fenced := fence().FindSubmatch(text); fenced != nil {
+	if fenced := fence.FindSubmatch(text); fenced != nil {
 		text = bytes.Join([][]byte{[]byte("\n"), fenced[1]}, nil)
 	}
 	if hasInvisible(text) {
 		text = cleanSpaces(text)
 	}
-	if webPage().Match(text) {
+	if webPage.Match(text) {
 		const message = "expected YAML or JSON, got a web page: download the file itself, which sites often call raw"
 		return nil, errorAt(text, 0, message)
 	}
@@ -40,10 +39,10 @@ func cleanSpaces(text []byte) []byte {
 	return s.out
 }
 
-var webPage = lazyregexp.New(`(?i)^\s*<(!doctype|html)\b`)
+var webPage = regexp.MustCompile(`(?i)^\s*<(!doctype|html)\b`)
 
 // fence matches a whole text between two ``` lines.
-var fence = lazyregexp.New("^\\p{Cf}*```[a-zA-Z]*\\p{Cf}*\n((?s:.*\n))\\p{Cf}*```[\\s\\p{Zs}\\p{Cf}]*$")
+var fence = regexp.MustCompile("^\\p{Cf}*```[a-zA-Z]*\\p{Cf}*\n((?s:.*\n))\\p{Cf}*```[\\s\\p{Zs}\\p{Cf}]*$")
 
 // hasInvisible is a fast check: most files have few characters outside ASCII.
 func hasInvisible(text []byte) bool {
@@ -98,11 +97,11 @@ func (s *spaceCleaner) line(rest []byte) {
 			parent = utf8.RuneCount(s.out[begin:])
 			s.out = append(s.out, c)
 			rest = s.spaces(rest[1:])
-			if len(rest) > 0 && !blockHeader().Match(rest) {
+			if len(rest) > 0 && !blockHeader.Match(rest) {
 				parent = utf8.RuneCount(s.out[begin:])
 			}
 			continue
-		case s.flow == 0 && blockHeader().Match(rest):
+		case s.flow == 0 && blockHeader.Match(rest):
 			s.block = parent
 			s.indent = 0
 			end := 1 + len(rest[1:]) - len(bytes.TrimLeft(rest[1:], "-+0123456789"))
@@ -130,7 +129,7 @@ func (s *spaceCleaner) line(rest []byte) {
 	}
 }
 
-var blockHeader = lazyregexp.New(`^[|>][-+0-9]*[\s\p{Zs}\p{Cf}]*(#.*)?$`)
+var blockHeader = regexp.MustCompile(`^[|>][-+0-9]*[\s\p{Zs}\p{Cf}]*(#.*)?$`)
 
 // blockText copies a line of a block scalar and cleans up its indentation only. It returns
 // false if the block scalar has ended.

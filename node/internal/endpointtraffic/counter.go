@@ -3,11 +3,11 @@ package endpointtraffic
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/telemetry"
 )
 
@@ -101,7 +101,7 @@ func (c *counter) counts(q query) nodeCounts {
 	}
 	c.mu.Unlock()
 
-	busiest := compactsort.SortedFunc(maps.Values(sums), func(a, b count) int {
+	busiest := slices.SortedFunc(maps.Values(sums), func(a, b count) int {
 		return cmp.Or(cmp.Compare(b.Requests, a.Requests), a.compare(b.key))
 	})
 	kept := min(len(busiest), max(q.Most, 0))

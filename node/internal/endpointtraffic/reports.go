@@ -9,11 +9,11 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/oldernodes"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/calls"
@@ -110,7 +110,7 @@ func sum(nodes []nodeCounts, unanswered []api.Unanswered) api.EndpointTraffic {
 			sums[c.key].add(c, n.Seconds)
 		}
 	}
-	for _, k := range compactsort.SortedFunc(maps.Keys(sums), key.compare) {
+	for _, k := range slices.SortedFunc(maps.Keys(sums), key.compare) {
 		t.Endpoints = append(t.Endpoints, sums[k].rates())
 	}
 	return t

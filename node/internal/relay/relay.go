@@ -14,7 +14,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -105,7 +104,7 @@ func (r *Router) candidates(region string, target Peer, peers []Peer) []Peer {
 		return p.CutOff || p.Region == region || p.Region == target.Region
 	})
 	pair := r.self ^ target.ID
-	compactsort.SortFunc(relays, func(a, b Peer) int {
+	slices.SortFunc(relays, func(a, b Peer) int {
 		return cmp.Or(cmp.Compare(a.RTT/sameDistance, b.RTT/sameDistance), cmp.Compare(a.ID^pair, b.ID^pair))
 	})
 	return relays

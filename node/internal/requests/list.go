@@ -6,10 +6,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/oldernodes"
 	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/config"
@@ -57,7 +57,7 @@ func (l Lister) List(ctx context.Context, f api.RequestFilter, mesh bool) (api.R
 			unanswered[i].Reason = "it runs an older version, which cannot list its requests"
 		}
 	}
-	compactsort.SortStableFunc(all.Requests, func(a, b api.ListedRequest) int { return endOf(&b).Compare(endOf(&a)) })
+	slices.SortStableFunc(all.Requests, func(a, b api.ListedRequest) int { return endOf(&b).Compare(endOf(&a)) })
 	cutOff(&all, q.Limit)
 	return all, nil
 }

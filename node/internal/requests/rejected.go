@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/telemetry"
 )
 
@@ -75,7 +74,7 @@ func MostRejected(clients []api.RejectedClient) []api.RejectedClient {
 		c.RPS += sum.RPS
 		sums[c.Subject()] = c
 	}
-	all := compactsort.SortedFunc(maps.Values(sums), func(a, b api.RejectedClient) int {
+	all := slices.SortedFunc(maps.Values(sums), func(a, b api.RejectedClient) int {
 		return cmp.Or(
 			cmp.Compare(b.RPS, a.RPS),
 			cmp.Compare(a.Tenant, b.Tenant),

@@ -9,7 +9,6 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/doctor"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/trend"
 	"github.com/meshgw/meshgw/telemetry"
 )
@@ -155,7 +154,7 @@ func recentFailures(requests *telemetry.Ring, now time.Time, routes []trend.Rout
 	for _, sum := range sums {
 		all = append(all, sum.Failure)
 	}
-	compactsort.SortFunc(all, func(a, b doctor.Failure) int {
+	slices.SortFunc(all, func(a, b doctor.Failure) int {
 		return cmp.Or(
 			cmp.Compare(shares[b.Route], shares[a.Route]), cmp.Compare(b.Count, a.Count),
 			cmp.Compare(a.Route, b.Route), cmp.Compare(a.Error, b.Error),

@@ -4,11 +4,11 @@ package routetrends
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/doctor"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/trend"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
@@ -106,7 +106,7 @@ func (r Reporter) trends(now time.Time, changes []*change) []trend.Route {
 		}
 	}
 	trouble := func(route *trend.Route) float64 { return max(route.Trouble(), trend.MinShare) }
-	compactsort.SortFunc(routes, func(a, b trend.Route) int {
+	slices.SortFunc(routes, func(a, b trend.Route) int {
 		return cmp.Or(
 			cmp.Compare(trouble(&b), trouble(&a)),
 			cmp.Compare(b.Period[trend.All], a.Period[trend.All]),

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/hex"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -84,7 +84,7 @@ func (x *index) exportRevocations(after []byte) (page api.TenantBatch) {
 			sums = append(sums, sum)
 		}
 	}
-	compactsort.SortFunc(sums, func(a, b hash) int { return bytes.Compare(a[:], b[:]) })
+	slices.SortFunc(sums, func(a, b hash) int { return bytes.Compare(a[:], b[:]) })
 	if len(sums) > api.MaxTenantKeyBatch {
 		sums = sums[:api.MaxTenantKeyBatch]
 		page.Next = revokedCursor + hex.EncodeToString(sums[len(sums)-1][:])

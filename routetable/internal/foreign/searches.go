@@ -1,29 +1,28 @@
 package foreign
 
 import (
+	"regexp"
 	"regexp/syntax"
 	"slices"
-
-	"github.com/meshgw/meshgw/internal/text/lazyregexp"
 )
 
 // Other proxies search for a regular expression anywhere in a path or a value. In meshgw, it must match the whole text.
 // The functions in this file recognize valid patterns that were probably written for a search.
 
 // hiddenFiles matches a regular expression such as /\.git or (?i)/\.(git|svn).
-var hiddenFiles = lazyregexp.New(`^(\(\?i\))?/\\\.(\w*|\((\?:)?[\w|]+\))/?$`)
+var hiddenFiles = regexp.MustCompile(`^(\(\?i\))?/\\\.(\w*|\((\?:)?[\w|]+\))/?$`)
 
 // anyDirectory matches a regular expression that begins with /.* or /.+, and so applies to every directory.
-var anyDirectory = lazyregexp.New(`^(\(\?i\))?/\.[*+]`)
+var anyDirectory = regexp.MustCompile(`^(\(\?i\))?/\.[*+]`)
 
 // kindOfFile matches a regular expression for files with some extension, such as /uploads/.*\.php, or for hidden files.
-var kindOfFile = lazyregexp.New(`\.[*+]\\?\.|[/(|:]\\\.|/\)\\\.`)
+var kindOfFile = regexp.MustCompile(`\.[*+]\\?\.|[/(|:]\\\.|/\)\\\.`)
 
 // anyHiddenFile matches the regular expressions /\..* and /\.ht.*, which are for files that any directory can have.
-var anyHiddenFile = lazyregexp.New(`^(\(\?i\))?/\\\.(ht)?\.[*+]$`)
+var anyHiddenFile = regexp.MustCompile(`^(\(\?i\))?/\\\.(ht)?\.[*+]$`)
 
 // afterAnyText matches a regular expression that begins with .*. Its group is the rest of the expression.
-var afterAnyText = lazyregexp.New(`^(?:\(\?i\))?\.\*(.+)$`)
+var afterAnyText = regexp.MustCompile(`^(?:\(\?i\))?\.\*(.+)$`)
 
 // LooksLikeSearch reports whether a pattern seems to be meant for any part of a path, as in nginx's location ~ /\.ht.
 // Such a pattern is plain text, which needs no regular expression, or a choice of hidden files.
@@ -32,7 +31,7 @@ func LooksLikeSearch(pattern string) bool {
 	if err != nil {
 		return false
 	}
-	return hiddenFiles().MatchString(pattern) || (parsed.Op == syntax.OpLiteral && parsed.Flags&syntax.FoldCase == 0)
+	return hiddenFiles.MatchString(pattern) || (parsed.Op == syntax.OpLiteral && parsed.Flags&syntax.FoldCase == 0)
 }
 
 // IsFixedText reports whether an alternative of a pattern is a choice of fixed texts that does not end with $, such as
@@ -45,7 +44,7 @@ func IsFixedText(pattern string) bool {
 // follow, such as /(config|tmp)/ or (^|/)\. do. A choice of complete paths, such as /(login|logout), lacks nothing.
 // The pattern may begin with .*, as .*/private/ does. The pattern .*/ is complete, because it selects all directories.
 func LacksEnd(pattern string) bool {
-	if groups := afterAnyText().FindStringSubmatch(pattern); groups != nil && groups[1] != "/" {
+	if groups := afterAnyText.FindStringSubmatch(pattern); groups != nil && groups[1] != "/" {
 		pattern = groups[1]
 	}
 	if pattern == `/\.ht` || pattern == `/\.git` {
@@ -59,10 +58,10 @@ func LacksEnd(pattern string) bool {
 // /uploads/.*\.php$. Only a search needs the $, and a search would also find such files in other directories.
 // A pattern for all hidden files is reported even without the $.
 func LacksBeginning(pattern string) bool {
-	if anyHiddenFile().MatchString(pattern) {
+	if anyHiddenFile.MatchString(pattern) {
 		return true
 	}
-	isForFiles := kindOfFile().MatchString(pattern) && !anyDirectory().MatchString(pattern)
+	isForFiles := kindOfFile.MatchString(pattern) && !anyDirectory.MatchString(pattern)
 	return hasAlternative(pattern, func(re *syntax.Regexp) bool {
 		return beginsWithoutSlash(re) ||
 			(isForFiles && endsWithAnchor(re) && !reachesBeginning(re))

@@ -54,7 +54,7 @@ func regexAdvice(path string, isPrefix bool, dotStar string) string {
 	} else {
 		pattern.WriteString(regexp.QuoteMeta(rest))
 	}
-	if anyHiddenFile().MatchString(pattern.String()) { // without the ^, the advice would get a warning itself
+	if anyHiddenFile.MatchString(pattern.String()) { // without the ^, the advice would get a warning itself
 		return "path_regex: '^" + pattern.String() + "'"
 	}
 	return "path_regex: '" + pattern.String() + "'"

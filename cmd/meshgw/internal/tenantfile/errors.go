@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/compactsort"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -48,7 +47,7 @@ func (all Errors) Error() string {
 	if len(all) == 1 {
 		return all[0].String()
 	}
-	sorted := compactsort.SortedStableFunc(slices.Values(all), func(a, b Error) int {
+	sorted := slices.SortedStableFunc(slices.Values(all), func(a, b Error) int {
 		return cmp.Compare(a.place.order, b.place.order)
 	})
 	lines := []string{fmt.Sprintf("found %d errors:", len(all))}

@@ -4,10 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"time"
-
-	"github.com/meshgw/meshgw/internal/text/lazyregexp"
 )
 
 // Other systems say in many ways that a key or a customer has no access. These patterns match folded texts.
@@ -25,15 +24,15 @@ const (
 )
 
 var (
-	enabledHeader  = lazyregexp.New(subjectWords + enabledWords + `(flag)?$`)
-	disabledHeader = lazyregexp.New(subjectWords + disabledWords + suffixWords)
-	statusHeader   = lazyregexp.New(subjectWords + `(status|state)$`)
-	expiryHeader   = lazyregexp.New(subjectWords + expiryWords + suffixWords)
-	tenantHeader   = lazyregexp.New(`suspen|` + tenantWords)
-	keyHeader      = lazyregexp.New(`key|token`)
+	enabledHeader  = regexp.MustCompile(subjectWords + enabledWords + `(flag)?$`)
+	disabledHeader = regexp.MustCompile(subjectWords + disabledWords + suffixWords)
+	statusHeader   = regexp.MustCompile(subjectWords + `(status|state)$`)
+	expiryHeader   = regexp.MustCompile(subjectWords + expiryWords + suffixWords)
+	tenantHeader   = regexp.MustCompile(`suspen|` + tenantWords)
+	keyHeader      = regexp.MustCompile(`key|token`)
 
-	enabledStatus  = lazyregexp.New(`^(` + enabledWords + `|live|ok|approved|paid|trial|trialing)$`)
-	disabledStatus = lazyregexp.New(`^` + disabledWords + `$`)
+	enabledStatus  = regexp.MustCompile(`^(` + enabledWords + `|live|ok|approved|paid|trial|trialing)$`)
+	disabledStatus = regexp.MustCompile(`^` + disabledWords + `$`)
 )
 
 // maxZoneOffset is more than a local time that is read as UTC can be ahead.
@@ -54,9 +53,9 @@ func newStateColumn(headers []string, position int) stateColumn {
 	return stateColumn{
 		position:   position,
 		header:     header,
-		isInverted: enabledHeader().MatchString(fold(header)),
-		isStatus:   statusHeader().MatchString(fold(header)),
-		isOfTenant: tenantHeader().MatchString(fold(header)) && !keyHeader().MatchString(fold(header)),
+		isInverted: enabledHeader.MatchString(fold(header)),
+		isStatus:   statusHeader.MatchString(fold(header)),
+		isOfTenant: tenantHeader.MatchString(fold(header)) && !keyHeader.MatchString(fold(header)),
 	}
 }
 
@@ -77,10 +76,10 @@ func (r *csvReader) findStateColumns(chosen map[string]string) {
 			continue
 		}
 		c := newStateColumn(r.header, i)
-		if c.isInverted || c.isStatus || disabledHeader().MatchString(fold(header)) {
+		if c.isInverted || c.isStatus || disabledHeader.MatchString(fold(header)) {
 			r.ignoredStates = append(r.ignoredStates, c)
 		}
-		if !hasExpiry && !isExpiryChosen && expiryHeader().MatchString(fold(header)) {
+		if !hasExpiry && !isExpiryChosen && expiryHeader.MatchString(fold(header)) {
 			r.ignoredExpiries = append(r.ignoredExpiries, i)
 		}
 	}
@@ -91,9 +90,9 @@ func (c stateColumn) read(text string, times *timeReader) (isDisabled bool, at t
 	switch {
 	case text == "" && c.isInverted: // PHP and Perl write false as an empty cell
 		return false, at, errors.New("expected true or false, got an empty cell")
-	case text == "" || enabledStatus().MatchString(fold(text)):
+	case text == "" || enabledStatus.MatchString(fold(text)):
 		return false, at, nil
-	case disabledStatus().MatchString(fold(text)):
+	case disabledStatus.MatchString(fold(text)):
 		return true, at, nil
 	case c.isStatus: // a status of 1 or true can mean either
 		return false, at, fmt.Errorf("expected a word such as active or disabled, got %s", quoteUnlessKey(text))
