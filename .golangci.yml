@@ -72,17 +72,17 @@ linters:
           allow: [github.com/meshgw/meshgw/internal/sched]
           deny:
             - {pkg: github.com/meshgw/meshgw, desc: internal/sched imports no other package of the project}
-        # Text handling is the lowest layer too. Only objectname knows the names that a route table allows.
+        # Text handling is the lowest layer too.
         text:
           list-mode: lax
-          files: ["**/internal/text/**.go", "!**/internal/text/objectname/*.go", "!$test"]
+          files: ["**/internal/text/**.go", "!$test"]
           allow: [github.com/meshgw/meshgw/internal/text]
           deny:
             - {pkg: github.com/meshgw/meshgw, desc: internal/text imports no other package of the project}
         # The controllers use objectname to name the objects that they write.
         objectname:
           list-mode: lax
-          files: ["**/internal/text/objectname/*.go", "!$test"]
+          files: ["**/internal/objectname/*.go", "!$test"]
           allow: [github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/routetable$]
           deny:
             - {pkg: github.com/meshgw/meshgw, desc: objectname knows only the route table}

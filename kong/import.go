@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/text/objectname"
+	"github.com/meshgw/meshgw/internal/objectname"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/auth"
-	"github.com/meshgw/meshgw/internal/text/objectname"
+	"github.com/meshgw/meshgw/internal/objectname"
 	"github.com/meshgw/meshgw/routetable"
 )
 

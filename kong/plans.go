@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/text/objectname"
+	"github.com/meshgw/meshgw/internal/objectname"
 	"github.com/meshgw/meshgw/routetable/check"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/meshgw/meshgw/internal/text/redact"
 	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/node/internal/certwatch"
+	"github.com/meshgw/meshgw/node/internal/credentialfiles"
 )
 
 // Reload reads settings, certificates, keys, admin tokens and the route file again, once Run has read them. If a file
@@ -74,7 +74,7 @@ func (n *Node) watchCertificates(ctx context.Context) {
 		n.plane.RecheckClientCertificates()
 		return errors.Join(append(errs, n.meshTLS.Reload())...)
 	}
-	certwatch.Run(ctx, certwatch.Files(&n.self.Config), reload, n.self.Log)
+	credentialfiles.WatchCertificates(ctx, credentialfiles.Certificates(&n.self.Config), reload, n.self.Log)
 }
 
 // reloadSettings reads the settings again, uses those that a running node can take, and records which wait

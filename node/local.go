@@ -13,7 +13,7 @@ import (
 	"github.com/meshgw/meshgw/logs"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/datadir"
-	"github.com/meshgw/meshgw/node/internal/initialkeyring"
+	"github.com/meshgw/meshgw/node/internal/credentialfiles"
 	"github.com/meshgw/meshgw/node/internal/local"
 	"github.com/meshgw/meshgw/node/internal/members"
 )
@@ -50,7 +50,7 @@ func (l *localNode) open() (err error) {
 	}
 	// The ready file is removed only now, because a node that holds the directory may still serve.
 	l.removeReady()
-	if err := initialkeyring.Install(&l.Config.Gossip, l.Log); err != nil {
+	if err := credentialfiles.InstallInitialKeyring(&l.Config.Gossip, l.Log); err != nil {
 		return err
 	}
 	l.Identity, err = l.Dir.BeginAs(l.Config.Node.Name)

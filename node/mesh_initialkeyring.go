@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/node/internal/initialkeyring"
+	"github.com/meshgw/meshgw/node/internal/credentialfiles"
 )
 
 // initialKeyringProblem returns why a new node could not join with this node's initial keyring. It is usually empty.
@@ -20,12 +20,12 @@ func (n *Node) initialKeyringProblem() string {
 	if len(held) == 0 {
 		return ""
 	}
-	return initialkeyring.Problem(path, held, gossip.Fingerprint)
+	return credentialfiles.InitialKeyringProblem(path, held, gossip.Fingerprint)
 }
 
 // watchInitialKeyring warns when the initial keyring falls behind, until ctx ends.
 func (n *Node) watchInitialKeyring(ctx context.Context) {
 	if n.self.Config.Gossip.InitialKeyringFile != "" {
-		initialkeyring.Watch(ctx, n.initialKeyringProblem, n.self.Log)
+		credentialfiles.WatchInitialKeyring(ctx, n.initialKeyringProblem, n.self.Log)
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/deliver"
-	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/metrics"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/publish"
 )
 
@@ -62,8 +61,8 @@ func (s *settings) subscribe(
 	b broker.Broker,
 	running *sync.WaitGroup,
 	log *slog.Logger,
-) []metrics.Topic {
-	var all []metrics.Topic
+) []deliveredTopic {
+	var all []deliveredTopic
 	for _, t := range s.deliver {
 		d := deliver.New(deliver.Settings{
 			Topic:       t.topic,
@@ -82,7 +81,7 @@ func (s *settings) subscribe(
 			Deliver: d.Deliver,
 			Wait:    s.timeout,
 		}
-		all = append(all, metrics.Topic{Deliverer: d, Subscription: subscription})
+		all = append(all, deliveredTopic{Deliverer: d, Subscription: subscription})
 		running.Go(func() {
 			defer d.Close()
 			if err := b.Subscribe(ctx, subscription); err != nil {

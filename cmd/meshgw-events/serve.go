@@ -19,7 +19,6 @@ import (
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/access"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
-	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/metrics"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/publish"
 	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/version"
@@ -71,7 +70,7 @@ func serve(ctx context.Context, s *settings, log *slog.Logger) error {
 	}
 	delivered := s.subscribe(ctx, cancel, b, &running, log)
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(&metrics.Collector{
+	registry.MustRegister(&collector{
 		Broker:    b,
 		Watch:     watch,
 		Group:     s.group,
@@ -125,7 +124,7 @@ const maxWaiting = 256 << 20
 type mux struct {
 	guard            *access.Guard
 	watch            *broker.Watch
-	topics           []metrics.Topic
+	topics           []deliveredTopic
 	publish, metrics fasthttp.RequestHandler
 }
 

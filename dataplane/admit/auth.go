@@ -17,8 +17,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream"
-	"github.com/meshgw/meshgw/internal/apikey"
-	"github.com/meshgw/meshgw/internal/bearer"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/internal/httpspec/claimcheck"
 	"github.com/meshgw/meshgw/routetable"
@@ -43,7 +42,7 @@ func (an *Authentication) authenticate(x *exchange.Exchange, access *Access) boo
 	accepted := an.checkMethods(x, access)
 	x.AuthHeaders = x.Rule.Auth.CopiedHeaders
 	if accepted && (x.APIKey.Expired || x.Tenant == nil || !x.Tenant.IsStored()) {
-		x.APIKey = apikey.Label{} // another method has identified the client
+		x.APIKey = credentials.KeyLabel{} // another method has identified the client
 	}
 	return accepted
 }
@@ -194,7 +193,7 @@ func authUnavailable(detail string) *authError {
 
 // checkAPIKey accepts the API keys of tenants.
 func checkAPIKey(x *exchange.Exchange, method *routetable.APIKey) *authError {
-	key, count := apikey.Find(method, x.FieldsFor(method.Header), x.QueryKeys)
+	key, count := credentials.FindKey(method, x.FieldsFor(method.Header), x.QueryKeys)
 	switch {
 	case count == 0:
 		return missingCredentials(x)
@@ -274,7 +273,7 @@ func (a *Access) admitToken(x *exchange.Exchange, method *routetable.Auth, t *au
 	rules := claimcheck.Rules{Require: spec.Require, AllowUnverifiedEmail: spec.AllowUnverifiedEmail}
 	if why := rules.Denial(t); why != "" {
 		e := denied("The token " + why)
-		e.Fields = bearer.DenialFields(method, &rules, t)
+		e.Fields = credentials.DenialFields(method, &rules, t)
 		return e
 	}
 	if spec.TenantClaim == "" {

@@ -2,7 +2,7 @@ package admit
 
 import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/internal/apikey"
+	"github.com/meshgw/meshgw/internal/credentials"
 )
 
 // authenticate checks the credentials of a request. An incomplete node responds with 503 if the result depends on the
@@ -28,7 +28,7 @@ func hasKeyOutsideTable(x *exchange.Exchange) bool {
 		if method == nil {
 			continue
 		}
-		key, count := apikey.Find(method, x.FieldsFor(method.Header), x.QueryKeys)
+		key, count := credentials.FindKey(method, x.FieldsFor(method.Header), x.QueryKeys)
 		if count != 1 {
 			continue
 		}

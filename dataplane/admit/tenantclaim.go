@@ -4,7 +4,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/problem"
-	"github.com/meshgw/meshgw/internal/apikey"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/internal/filter"
 )
 
@@ -26,7 +26,7 @@ func (a *Access) useClaimedTenant(x *exchange.Exchange, claims exchange.Claims, 
 	}
 	x.UseTenant(t)
 	if x.APIKey.Tenant != t.Name {
-		x.APIKey = apikey.Label{} // logs would name the tenant of a rejected key
+		x.APIKey = credentials.KeyLabel{} // logs would name the tenant of a rejected key
 	}
 	if refusal, isRefused := tenantRefusal(x); isRefused { // now, because a later method may replace the tenant
 		return &authError{refusal, filter.NotAllowed}

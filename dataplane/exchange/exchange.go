@@ -22,7 +22,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/apikey"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/canonical"
@@ -125,7 +125,7 @@ type Decision struct {
 	Priority        failover.Priority
 	Tenant          *live.Tenant // nil = unknown
 	// APIKey names the stored key that has identified Tenant, or the expired key for which the request was rejected.
-	APIKey apikey.Label
+	APIKey credentials.KeyLabel
 	// StickyEndpoint is the endpoint that the client's cookie or session id names, or nil.
 	StickyEndpoint  *endpoint.Endpoint
 	SessionHeader   string                 // the request header that has a wrapped session id, if any

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/apikey"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -70,7 +70,7 @@ func (x *Exchange) countedHeader(name string) []byte {
 	if found || len(x.QueryKeys) == 0 {
 		return value
 	}
-	return apikey.InPlaceOf(name, x.Rule.Rule, x.QueryKeys)
+	return credentials.KeyInPlaceOf(name, x.Rule.Rule, x.QueryKeys)
 }
 
 // ParseLimitSubject is like LimitSubjectOf, for a client whose tenant, if it has one, is in the route table.

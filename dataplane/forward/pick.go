@@ -11,7 +11,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/apikey"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/internal/httpspec/urlquery"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -201,7 +201,7 @@ func (fw *Forwarder) hashKey(x *exchange.Exchange) uint64 {
 	case h.Header != "":
 		value, _ = x.Header(h.Header)
 		if len(value) == 0 && len(x.QueryKeys) > 0 {
-			value = apikey.InPlaceOf(h.Header, x.Rule.Rule, x.QueryKeys)
+			value = credentials.KeyInPlaceOf(h.Header, x.Rule.Rule, x.QueryKeys)
 		}
 	case h.Cookie != "":
 		value = x.Cookie(h.Cookie)

@@ -4,12 +4,12 @@ import (
 	"bytes"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/internal/apikey"
+	"github.com/meshgw/meshgw/internal/credentials"
 )
 
 // appendPassedKeys appends the API keys of a route with pass_query to a request line that ends with the target.
 func appendPassedKeys(line []byte, x *exchange.Exchange) []byte {
-	passed := apikey.Passed(x.Rule.Rule, x.QueryKeys)
+	passed := credentials.PassedKeys(x.Rule.Rule, x.QueryKeys)
 	switch {
 	case len(passed) == 0:
 		return line

@@ -11,7 +11,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/dial"
 	"github.com/meshgw/meshgw/dataplane/discovery"
 	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/internal/bearer"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -129,7 +129,7 @@ func (b *AuthBuilder) method(a *routetable.Auth, p *Table) AuthMethod {
 func (m *AuthMethod) challenge(invalid bool) string {
 	switch {
 	case m.JWT != nil || m.Introspect != nil:
-		return bearer.Challenge(m.Auth, invalid)
+		return credentials.BearerChallenge(m.Auth, invalid)
 	case m.APIKey != nil:
 		return `ApiKey realm="meshgw", header=` + strconv.Quote(m.APIKey.Header)
 	case m.Basic != nil:

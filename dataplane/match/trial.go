@@ -9,7 +9,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/internal/apikey"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/trial"
 )
@@ -115,7 +115,7 @@ func shownTenant(x *exchange.Exchange, p *live.Table, rule *routetable.Rule) *ro
 	if rule != nil {
 		for i := range rule.Auth {
 			if a := rule.Auth[i].APIKey; a != nil {
-				if key, count := apikey.Find(a, x.Fields, x.Query); count == 1 {
+				if key, count := credentials.FindKey(a, x.Fields, x.Query); count == 1 {
 					if t := p.TenantByAPIKey(rule, a.Header, key); t != nil {
 						return t.TenantRule
 					}

@@ -10,7 +10,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/internal/apikey"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/internal/httpspec/httpcache"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -47,7 +47,7 @@ func (r *route) keyOf(x *exchange.Exchange, asked *httpcache.Request) (key, http
 		b = append(r.cache.host.Proxy.AppendRewritten(b, x), '\n')
 	}
 	// With pass_query, even a public response may be meant only for the URL with this API key.
-	b = append(append(b, apikey.Passed(x.Rule.Rule, x.QueryKeys)...), '\n')
+	b = append(append(b, credentials.PassedKeys(x.Rule.Rule, x.QueryKeys)...), '\n')
 	privacy := privacyOf(x, asked)
 	if len(r.per) > 0 {
 		b, privacy = r.appendPartition(b, x, privacy)
@@ -190,7 +190,7 @@ func (r *route) appendValue(b []byte, x *exchange.Exchange, s separator) []byte 
 			r.eachSent(x, s.name, func(value []byte) { b = appendLine(b, value) })
 		} else {
 			b = appendReceived(b, x, s.name) // even if the route removes the header, as it may remove an API key
-			b = appendTexts(b, []string{string(apikey.InPlaceOf(s.name, x.Rule.Rule, x.QueryKeys))})
+			b = appendTexts(b, []string{string(credentials.KeyInPlaceOf(s.name, x.Rule.Rule, x.QueryKeys))})
 		}
 	case "cookie":
 		b = appendCookie(b, x.FieldsFor("cookie"), s.name)

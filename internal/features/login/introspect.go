@@ -21,7 +21,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
-	"github.com/meshgw/meshgw/internal/bearer"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/internal/httpspec/claimcheck"
 	"github.com/meshgw/meshgw/routetable"
@@ -100,7 +100,7 @@ func (in *introspector) Authenticate(x *exchange.Exchange) *filter.AuthError {
 	x.User = message.UnsafeBytes(c.first("sub"))
 	denied := in.admit(x, c, "The token")
 	if denied != nil {
-		denied.Fields = bearer.DenialFields(&routetable.Auth{Introspect: in.spec}, &in.rules, c)
+		denied.Fields = credentials.DenialFields(&routetable.Auth{Introspect: in.spec}, &in.rules, c)
 	}
 	return denied
 }

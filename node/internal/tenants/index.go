@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/internal/apikey"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/internal/state/owned"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -89,15 +89,15 @@ func (x *index) ByAPIKey(sum hash) *live.Tenant {
 	return ref.owner.tenant
 }
 
-// LabelOf implements apikey.Labeler.
-func (x *index) LabelOf(sum hash) apikey.Label {
+// LabelOf implements credentials.KeyLabeler.
+func (x *index) LabelOf(sum hash) credentials.KeyLabel {
 	x.lookupMu.RLock()
 	defer x.lookupMu.RUnlock()
 	ref, ok := x.key(sum)
 	if !ok {
-		return apikey.Label{}
+		return credentials.KeyLabel{}
 	}
-	return apikey.Label{Tenant: ref.owner.name, Name: ref.name, Expired: x.hasExpired(ref)}
+	return credentials.KeyLabel{Tenant: ref.owner.name, Name: ref.name, Expired: x.hasExpired(ref)}
 }
 
 func (x *index) hasExpired(ref keyRef) bool { return ref.expires != 0 && x.now().Unix() >= ref.expires }

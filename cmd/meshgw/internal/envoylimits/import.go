@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/text/objectname"
+	"github.com/meshgw/meshgw/internal/objectname"
 	"github.com/meshgw/meshgw/kong"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"

@@ -1,4 +1,4 @@
-package certwatch_test
+package credentialfiles_test
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/node/internal/certwatch"
+	"github.com/meshgw/meshgw/node/internal/credentialfiles"
 )
 
 func TestAFailedReloadIsRepeatedAndLoggedOnce(t *testing.T) {
@@ -34,7 +34,7 @@ func TestAFailedReloadIsRepeatedAndLoggedOnce(t *testing.T) {
 			return nil
 		}
 		var log strings.Builder
-		certwatch.Run(ctx, []string{"", path}, reload, zerolog.New(&log))
+		credentialfiles.WatchCertificates(ctx, []string{"", path}, reload, zerolog.New(&log))
 		if calls != 4 {
 			t.Errorf("got %d reloads, want one at the start and three after the change", calls)
 		}

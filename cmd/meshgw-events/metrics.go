@@ -1,5 +1,4 @@
-// Package metrics exports the Prometheus metrics of meshgw-events.
-package metrics
+package main
 
 import (
 	"context"
@@ -12,17 +11,17 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/publish"
 )
 
-// Collector reads everything when it is asked.
-type Collector struct {
+// collector reads the Prometheus metrics when it is asked for them.
+type collector struct {
 	Broker    broker.Letterbox
 	Watch     *broker.Watch
 	Group     string
 	Publisher *publish.Handler
-	Topics    []Topic
+	Topics    []deliveredTopic
 }
 
-// Topic is a topic whose events are delivered.
-type Topic struct {
+// deliveredTopic is a topic whose events are delivered.
+type deliveredTopic struct {
 	*deliver.Deliverer
 	Subscription *broker.Subscription
 }
@@ -31,10 +30,10 @@ type Topic struct {
 const askWait = 3 * time.Second
 
 // Describe implements prometheus.Collector. What there is depends on the broker, so it names nothing.
-func (c *Collector) Describe(chan<- *prometheus.Desc) {}
+func (c *collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (c *Collector) Collect(out chan<- prometheus.Metric) {
+func (c *collector) Collect(out chan<- prometheus.Metric) {
 	send := func(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
 		names := []string{"topic"}[:len(labels)]
 		description := prometheus.NewDesc("meshgw_events_"+name, help, names, nil)

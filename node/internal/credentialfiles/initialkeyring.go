@@ -1,8 +1,4 @@
-// Package initialkeyring gives a new node its first gossip keys, from a file that the node cannot change.
-//
-// From then on the node's own keyring is authoritative, because a rotation changes only that file. The initial keyring
-// is usually a Kubernetes Secret. If it falls behind, the next new node cannot join, so running nodes check it.
-package initialkeyring
+package credentialfiles
 
 import (
 	"context"
@@ -20,11 +16,14 @@ import (
 	"github.com/meshgw/meshgw/node/datadir"
 )
 
-// checkInterval is well below the minute that a kubelet may take to update a mounted Secret.
-const checkInterval = 10 * time.Second
+// keyringInterval is well below the minute that a kubelet may take to update a mounted Secret.
+const keyringInterval = 10 * time.Second
 
-// Install copies the initial keyring to the node's keyring, unless the node already has keys.
-func Install(cfg *config.Gossip, log zerolog.Logger) error {
+// InstallInitialKeyring copies the initial keyring to the node's keyring, unless the node already has keys.
+//
+// From then on the node's own keyring is authoritative, because a rotation changes only that file. The initial keyring
+// is usually a Kubernetes Secret. If it falls behind, the next new node cannot join, so running nodes check it.
+func InstallInitialKeyring(cfg *config.Gossip, log zerolog.Logger) error {
 	if cfg.InitialKeyringFile == "" {
 		return nil
 	}
@@ -49,9 +48,9 @@ func Install(cfg *config.Gossip, log zerolog.Logger) error {
 	return nil
 }
 
-// Problem returns why a new node could not join with the initial keyring at path, or "" if it could. held has the
-// fingerprints of this node's keys, with the primary key first.
-func Problem(path string, held []string, fingerprint func(key []byte) string) string {
+// InitialKeyringProblem returns why a new node could not join with the initial keyring at path, or "" if it could.
+// held has the fingerprints of this node's keys, with the primary key first.
+func InitialKeyringProblem(path string, held []string, fingerprint func(key []byte) string) string {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return "the initial keyring cannot be read: " + err.Error()
@@ -69,8 +68,8 @@ func Problem(path string, held []string, fingerprint func(key []byte) string) st
 	return ""
 }
 
-// Watch logs each new result of problem, until ctx ends.
-func Watch(ctx context.Context, problem func() string, log zerolog.Logger) {
+// WatchInitialKeyring logs each new result of problem, until ctx ends.
+func WatchInitialKeyring(ctx context.Context, problem func() string, log zerolog.Logger) {
 	logged := ""
 	for {
 		switch found := problem(); found {
@@ -83,7 +82,7 @@ func Watch(ctx context.Context, problem func() string, log zerolog.Logger) {
 			log.Warn().Str("reason", found).
 				Msg("a new node could not join: update the initial keyring or its Secret from 'meshgw keys export'")
 		}
-		if !loop.Pause(ctx, checkInterval) {
+		if !loop.Pause(ctx, keyringInterval) {
 			return
 		}
 	}

@@ -1,4 +1,6 @@
-package apikey
+// Package credentials finds the credentials in a request, names a stored API key without revealing it, and writes the
+// challenges for bearer tokens.
+package credentials
 
 import (
 	"bytes"
@@ -9,9 +11,9 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// Find returns the key that a request has for a compiled method, and the number of such keys. A key that is both in
+// FindKey returns the key that a request has for a compiled method, and the number of such keys. A key that is both in
 // the header and in the query counts once.
-func Find(method *routetable.APIKey, fields []message.Field, query []byte) (key []byte, count int) {
+func FindKey(method *routetable.APIKey, fields []message.Field, query []byte) (key []byte, count int) {
 	key, count = message.Named(fields, method.Header)
 	if method.Query == "" {
 		return key, count
@@ -33,8 +35,8 @@ func isSameKey(method *routetable.APIKey, inHeader, inQuery []byte) bool {
 	return bytes.Equal(inHeader, inQuery)
 }
 
-// InPlaceOf returns the key that a query has in place of a header, or nil. header is in lower case.
-func InPlaceOf(header string, rule *routetable.Rule, query []byte) []byte {
+// KeyInPlaceOf returns the key that a query has in place of a header, or nil. header is in lower case.
+func KeyInPlaceOf(header string, rule *routetable.Rule, query []byte) []byte {
 	for i := range rule.Auth {
 		method := rule.Auth[i].APIKey
 		if method == nil || method.Header != header || method.Query == "" {
@@ -47,8 +49,8 @@ func InPlaceOf(header string, rule *routetable.Rule, query []byte) []byte {
 	return nil
 }
 
-// Passed returns the parameters of a query that the rule passes on to its upstream with pass_query.
-func Passed(rule *routetable.Rule, query []byte) []byte {
+// PassedKeys returns the parameters of a query that the rule passes on to its upstream with pass_query.
+func PassedKeys(rule *routetable.Rule, query []byte) []byte {
 	_, passed := urlquery.Split(query, rule.PassesQueryKey)
 	return passed
 }

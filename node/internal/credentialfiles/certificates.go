@@ -1,5 +1,6 @@
-// Package certwatch reloads certificate files when another program, such as a kubelet, has replaced them.
-package certwatch
+// Package credentialfiles follows the files from which a node reads its certificates and its first gossip keys.
+// Another program, such as a kubelet, may replace these files while the node runs.
+package credentialfiles
 
 import (
 	"context"
@@ -13,11 +14,11 @@ import (
 	"github.com/meshgw/meshgw/node/config"
 )
 
-const checkInterval = 5 * time.Second
+const certificateInterval = 5 * time.Second
 
-// Files returns the certificates, keys and CAs that the settings name. It leaves out automatic mesh certificates,
-// which the node replaces itself.
-func Files(cfg *config.Config) []string {
+// Certificates returns the certificates, keys and CAs that the settings name. It leaves out automatic mesh
+// certificates, which the node replaces itself.
+func Certificates(cfg *config.Config) []string {
 	paths := []string{cfg.Listen.ClientCA, cfg.AdminTLS.Cert, cfg.AdminTLS.Key, cfg.AdminTLS.ClientCA}
 	addPairs := func(pairs []config.Certificate) {
 		for _, pair := range pairs {
@@ -37,10 +38,10 @@ func Files(cfg *config.Config) []string {
 	return append(paths, cfg.MeshTLS.CA, cfg.MeshTLS.Cert, cfg.MeshTLS.Key)
 }
 
-// Run calls reload whenever the content of a file has changed, until ctx ends. It also calls reload at the start,
-// because the files may have changed since the node read them. It repeats a failed reload, because a new certificate
-// may become valid later, but logs the same error only once.
-func Run(ctx context.Context, paths []string, reload func() error, log zerolog.Logger) {
+// WatchCertificates calls reload whenever the content of a file has changed, until ctx ends. It also calls reload at
+// the start, because the files may have changed since the node read them. It repeats a failed reload, because a new
+// certificate may become valid later, but logs the same error only once.
+func WatchCertificates(ctx context.Context, paths []string, reload func() error, log zerolog.Logger) {
 	loaded := ""
 	loggedError := ""
 	for {
@@ -57,7 +58,7 @@ func Run(ctx context.Context, paths []string, reload func() error, log zerolog.L
 			}
 			loaded = current
 		}
-		if !loop.Pause(ctx, checkInterval) {
+		if !loop.Pause(ctx, certificateInterval) {
 			return
 		}
 	}

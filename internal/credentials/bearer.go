@@ -1,5 +1,4 @@
-// Package bearer writes the challenges of the methods that accept bearer tokens (RFC 6750, section 3).
-package bearer
+package credentials
 
 import (
 	"strings"
@@ -9,8 +8,9 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// Challenge returns the value of WWW-Authenticate for a request whose token is missing or invalid.
-func Challenge(method *routetable.Auth, isInvalid bool) string {
+// BearerChallenge returns the value of WWW-Authenticate for a request whose token is missing or invalid
+// (RFC 6750, section 3).
+func BearerChallenge(method *routetable.Auth, isInvalid bool) string {
 	errorCode := ""
 	if isInvalid {
 		errorCode = "invalid_token"
