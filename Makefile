@@ -56,9 +56,7 @@ fmt: ## rewrite into house style
 	for m in . $(MODULES); do go -C $$m mod tidy || exit; done
 
 .PHONY: lint
-lint: ## golangci-lint, with the import rules and golines, our two rules of style, and actionlint; changes nothing
-	go -C scripts build -o ../bin/plaingo ./plaingo
-	bin/plaingo
+lint: ## golangci-lint with the import rules, golines and actionlint; changes nothing
 	$(GOLINES) --diff
 	for m in . $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --allow-serial-runners --build-tags kubernetes,sso,llm) || exit; done
 	for m in . $(MODULES); do go -C $$m mod tidy -diff || exit; done
@@ -79,7 +77,7 @@ build-events: ## only bin/meshgw-events
 
 .PHONY: dist
 dist: ## dist/: archives, packages, container image, Helm chart, bill of materials and checksums
-	go -C scripts/dist build -o $(CURDIR)/bin/dist .
+	go -C scripts/release/dist build -o $(CURDIR)/bin/dist .
 	GOFLAGS="$(GOFLAGS) -pgo=$(PGO)" bin/dist $(DIST)
 
 .PHONY: site
@@ -90,8 +88,8 @@ scripts/site/node_modules/.package-lock.json: scripts/site/package.json scripts/
 	npm --prefix scripts/site ci --prefer-offline --ignore-scripts --no-audit --no-fund
 
 .PHONY: tags
-tags: ## create the Git tags that are missing for the releases in scripts/release
-	scripts/tag-releases.sh
+tags: ## create the Git tags that are missing for the releases in scripts/release/releases.txt
+	scripts/release/tag-releases.sh
 
 ##@ Tests and checks of every change
 
@@ -102,7 +100,7 @@ test-companions: ## the same tier of tests for the four companion programs and f
 
 .PHONY: test-laptop
 test-laptop: ## make test as an ordinary user, with one loopback address, few descriptors and a long TMPDIR (needs root)
-	scripts/as-on-a-laptop $(MAKE) --no-print-directory compile-gateway test
+	scripts/ci/as-on-a-laptop $(MAKE) --no-print-directory compile-gateway test
 
 # go test compiles some packages while it runs the tests of others.
 .PHONY: compile compile-gateway compile-programs
@@ -125,7 +123,7 @@ HEAVY := ./internal/testing/sim ./internal/testing/scalesim ./internal/testing/y
 test-long: ## what make test leaves out: all tests with real processes, and the slowest others (needs bash, curl, Python 3)
 	$(GO_TEST) ./internal/testing/e2e $$(echo "$(LONG)" | grep -vxF $(addprefix -e ,$(HEAVY)))
 	$(GO_TEST) $(HEAVY)
-	tests=$$(scripts/marked-tests long dataplane) && $(GO_TEST) -run "$$tests" ./dataplane
+	tests=$$(scripts/ci/marked-tests long dataplane) && $(GO_TEST) -run "$$tests" ./dataplane
 	@# Go's test cache ignores files outside a test's own module, such as the sources of the gateway.
 	for m in $(MODULES); do (cd $$m && $(GO_TEST) -count=1 $(LONG)) || exit; done
 
@@ -134,26 +132,26 @@ test-long: ## what make test leaves out: all tests with real processes, and the 
 UNRACED := /(cmd/meshgw|cmd/meshgw-kubernetes/internal/(derive|ingress|policy)|internal/testing/(e2e|sim|scalesim|yearsim)|auth|ban|crdt|doctor|failover|issuance|kong|quota|roster|routetable|trial)(/|$$)
 TESTED = go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
 RACED = $$($(TESTED) | grep -vE '^[^/]*/[^/]*/[^/]*$(UNRACED)')
-RACE := -race -exec '"$(CURDIR)/scripts/race-test"'
+RACE := -race -exec '"$(CURDIR)/scripts/ci/race-test"'
 .PHONY: race
 race race-e2e: CGO_ENABLED := 1
 race: ## the short tests of all five programs under the race detector (needs a C compiler)
 	go $(COMPILE_TESTS) -race $(RACED) # so that no compiler runs beside the tests
 	$(GO_TEST) $(RACE) -short $(RACED)
-	tests=$$(scripts/marked-tests race quota failover) && $(GO_TEST) $(RACE) -run "$$tests" ./quota ./failover
-	tests=$$(scripts/marked-tests race internal/testing/sim) && $(GO_TEST) $(RACE) -short -run "$$tests" ./internal/testing/sim
-	cd scripts && $(GO_TEST) $(RACE) -short ./bench ./chaosrunner
+	tests=$$(scripts/ci/marked-tests race quota failover) && $(GO_TEST) $(RACE) -run "$$tests" ./quota ./failover
+	tests=$$(scripts/ci/marked-tests race internal/testing/sim) && $(GO_TEST) $(RACE) -short -run "$$tests" ./internal/testing/sim
+	cd scripts && $(GO_TEST) $(RACE) -short ./bench ./chaos/runner
 
 ROOT_TESTS = $(shell grep -l '^//go:build root' internal/testing/e2e/*_test.go | xargs grep -ho '^func Test[A-Za-z0-9_]*' | cut -c 6- | paste -sd '|')
 .PHONY: test-root
 test-root: ## what needs Debian: network namespaces and partitions (iproute2, as root), slowhttptest, Chromium, Node.js, Prometheus
-	scripts/install-tools.sh
+	scripts/ci/install-tools.sh
 	$(GO_TEST) -parallel 4 -tags root -run '^($(ROOT_TESTS))$$' ./internal/testing/e2e
 
 .PHONY: chaos-short
 chaos-short: ## four scenarios that break a mesh of real processes, as root (two minutes)
-	scripts/install-tools.sh
-	scripts/chaos --short --slack 10 name-conflict node-kill mixed-releases operators-week # CI's machine may have other work
+	scripts/ci/install-tools.sh
+	scripts/chaos/run --short --slack 10 name-conflict node-kill mixed-releases operators-week # CI's machine may have other work
 
 # The results are discarded, so the compiler need not optimise them.
 CROSS := -gcflags 'all=-N -l -dwarf=false'
@@ -164,24 +162,24 @@ cross: ## check that the programs and their tests compile for macOS on arm64, an
 	GOOS=linux GOARCH=arm64 go build $(CROSS) -ldflags '-s -w' -o /dev/null ./cmd/meshgw
 
 .PHONY: apidiff
-apidiff: ## no exported Go name of the newest version in scripts/release is gone or changed
-	scripts/apidiff.sh
+apidiff: ## no exported Go name of the newest version in scripts/release/releases.txt is gone or changed
+	scripts/ci/apidiff.sh
 
 .PHONY: fuzz-short
 fuzz-short: ## every fuzz target for 200 inputs, the same in every run
-	FUZZSEED=1 FUZZTIME=200x scripts/fuzz.sh
+	FUZZSEED=1 FUZZTIME=200x scripts/ci/fuzz.sh
 
 .PHONY: test-dist
 test-dist: ## build packages, image and chart, install each and send it a request, as root (Debian)
-	scripts/install-tools.sh rpm:rpm curl:curl
+	scripts/ci/install-tools.sh rpm:rpm curl:curl
 	$(MAKE) dist DIST='-platforms linux/amd64'
-	cd scripts/dist && $(GO_TOOL) golangci-lint run --allow-serial-runners
-	go -C scripts/dist test -vet=off -count=1 ./...
+	cd scripts/release/dist && $(GO_TOOL) golangci-lint run --allow-serial-runners
+	go -C scripts/release/dist test -vet=off -count=1 ./...
 
 .PHONY: tools
 tools: ## install the Debian packages that make ci needs, as root
-	scripts/install-tools.sh
-	scripts/install-tools.sh rpm:rpm
+	scripts/ci/install-tools.sh
+	scripts/ci/install-tools.sh rpm:rpm
 
 # The workflow .github/workflows/ci.yml runs each of these groups as a job.
 ci-tests := test-laptop compile test-companions test-long
@@ -191,10 +189,10 @@ ci-checks := lint apidiff cross fuzz-short site
 ci-packages := build test-dist
 .PHONY: ci ci-tests ci-system ci-race ci-checks ci-packages
 ci: ## what CI runs for every change: check, test-root, chaos-short, site and test-dist, as root (Debian, Node.js 20)
-	scripts/run-steps tools $(ci-tests) $(ci-system) $(ci-race) $(ci-checks) $(ci-packages)
+	scripts/ci/run-steps tools $(ci-tests) $(ci-system) $(ci-race) $(ci-checks) $(ci-packages)
 
 ci-tests ci-system ci-race ci-checks ci-packages:
-	scripts/run-steps tools $($@)
+	scripts/ci/run-steps tools $($@)
 
 ##@ Nightly tests
 
@@ -204,7 +202,7 @@ NIGHTLY := test-dist test-full test-e2e sim-full sim-year sim-new test-http2 tes
 	test-kubernetes test-gateway-api test-chart test-collector test-events test-machines vuln
 .PHONY: nightly nightly-targets
 nightly: ## what CI runs every night, as root (many hours; Debian, micromamba)
-	scripts/run-steps $(NIGHTLY)
+	scripts/ci/run-steps $(NIGHTLY)
 
 nightly-targets:
 	@echo $(NIGHTLY)
@@ -218,7 +216,7 @@ test-full: ## every package at full size and in random order, except those of te
 
 .PHONY: test-e2e
 test-e2e: ## meshes of real processes at full size and in random order, with the documented time limits, as root (Debian)
-	scripts/install-tools.sh
+	scripts/ci/install-tools.sh
 	$(FULL_TEST) -tags root ./internal/testing/e2e
 
 .PHONY: sim-full
@@ -242,11 +240,11 @@ race-e2e: ## real processes under the race detector (an hour)
 
 .PHONY: test-http2
 test-http2: ## the tests with processes that are marked //test:http2, with HTTP/2 clients (minutes)
-	tests=$$(scripts/marked-tests http2 internal/testing/e2e) && MESHGW_HTTP2=1 go test -timeout 30m -run "$$tests" ./internal/testing/e2e
+	tests=$$(scripts/ci/marked-tests http2 internal/testing/e2e) && MESHGW_HTTP2=1 go test -timeout 30m -run "$$tests" ./internal/testing/e2e
 
 .PHONY: test-release
-test-release: ## compare with the newest version in scripts/release, upgrade from it and go back; PREVIOUS=PATH saves building it (minutes)
-	PREVIOUS='$(PREVIOUS)' scripts/test-release
+test-release: ## compare with the newest version in scripts/release/releases.txt, upgrade from it and go back; PREVIOUS=PATH saves building it (minutes)
+	PREVIOUS='$(PREVIOUS)' scripts/release/test-release
 
 # LemonLDAP::NG's portal, and the packages that it only recommends but needs for OpenID Connect.
 LEMONLDAP := liblemonldap-ng-portal-perl libconvert-base32-perl libcrypt-openssl-bignum-perl libemail-sender-perl libgd-securityimage-perl \
@@ -254,13 +252,13 @@ LEMONLDAP := liblemonldap-ng-portal-perl libconvert-base32-perl libcrypt-openssl
 .PHONY: test-sso
 test-sso: ## log in at Glewlwyd and LemonLDAP::NG with Chromium and Firefox, as root (Debian)
 	echo 'glewlwyd glewlwyd/config_type select No configuration' | debconf-set-selections # or the package sets up a database
-	scripts/install-tools.sh chromium:chromium firefox-esr:firefox-esr node:nodejs npm:npm sqlite3:sqlite3 glewlwyd:glewlwyd twiggy:twiggy \
+	scripts/ci/install-tools.sh chromium:chromium firefox-esr:firefox-esr node:nodejs npm:npm sqlite3:sqlite3 glewlwyd:glewlwyd twiggy:twiggy \
 		$(addprefix /usr/share/lemonldap-ng/bin/purgeCentralCache:,$(LEMONLDAP))
 	go test -count=1 -timeout 30m -tags sso ./internal/testing/sso
 
 .PHONY: test-llm
 test-llm: ## token limits with llama-server and the SDKs of OpenAI, Anthropic, Gemini and Ollama, as root (Debian, micromamba)
-	scripts/install-tools.sh node:nodejs npm:npm
+	scripts/ci/install-tools.sh node:nodejs npm:npm
 	go test -count=1 -timeout 30m -tags llm ./internal/testing/llm
 
 .PHONY: test-traefik
@@ -270,42 +268,42 @@ test-traefik: ## compare the oracle of meshgw-docker's generated test with real 
 
 .PHONY: test-kubernetes
 test-kubernetes: ## meshgw-kubernetes with a real Kubernetes API, and the official suite of the Gateway API, as root (minutes; micromamba)
-	scripts/test-kubernetes
+	scripts/integration/test-kubernetes
 
 .PHONY: test-gateway-api
 test-gateway-api: ## the official suite alone, with all extended features; the same as make test-kubernetes SUITE=all
-	SUITE=all scripts/test-kubernetes
+	SUITE=all scripts/integration/test-kubernetes
 
 .PHONY: test-chart
 test-chart: ## the Helm chart with Helm 3, Helm 4 and a real Kubernetes API (minutes; micromamba, openssl)
-	scripts/test-chart
+	scripts/integration/test-chart
 
 .PHONY: test-collector
 test-collector: build-gateway ## traces with the OTLP receiver of the OpenTelemetry Collector
-	go -C scripts/collector test -count=1 ./...
+	go -C scripts/integration/collector test -count=1 ./...
 
 .PHONY: test-events
 test-events: ## meshgw-events at full size, with RabbitMQ and JavaScript clients too, as root (minutes; micromamba)
-	MESHGW_FULL=1 scripts/test-events -test.shuffle=on
+	MESHGW_FULL=1 scripts/integration/test-events -test.shuffle=on
 
 .PHONY: test-machines
 test-machines: ## follow the guides with systemd and Docker in a virtual machine, and with Ansible, as root (Debian; minutes)
-	scripts/install-tools.sh qemu-system-x86_64:qemu-system-x86 depmod:kmod mke2fs:e2fsprogs ip:iproute2 curl:curl \
+	scripts/ci/install-tools.sh qemu-system-x86_64:qemu-system-x86 depmod:kmod mke2fs:e2fsprogs ip:iproute2 curl:curl \
 		ansible-playbook:ansible-core cloud-init:cloud-init
-	[ -x /usr/lib/qemu/virtiofsd ] || scripts/install-tools.sh /usr/libexec/virtiofsd:virtiofsd
+	[ -x /usr/lib/qemu/virtiofsd ] || scripts/ci/install-tools.sh /usr/libexec/virtiofsd:virtiofsd
 	$(MAKE) dist DIST='-platforms linux/amd64 -only meshgw,meshgw-docker'
-	scripts/machines/automation
-	scripts/machines/run
+	scripts/integration/machines/automation
+	scripts/integration/machines/run
 
 .PHONY: fuzz
 fuzz: ## every fuzz target, FUZZTIME each (default 30s), and property tests with values drawn anew
-	scripts/fuzz.sh
+	scripts/ci/fuzz.sh
 	go test -timeout 30m $$(grep -rl internal/testing/fixedseed --include='*_test.go' . | xargs -n 1 dirname | sort -u) -rapid.seed=0 -rapid.checks=2000
 
 .PHONY: chaos
-chaos: ## every scenario that breaks a mesh of real processes, as root (minutes; see scripts/chaos --list)
-	scripts/install-tools.sh
-	scripts/chaos
+chaos: ## every scenario that breaks a mesh of real processes, as root (minutes; see scripts/chaos/run --list)
+	scripts/ci/install-tools.sh
+	scripts/chaos/run
 
 .PHONY: vuln
 vuln: ## known vulnerabilities in what is compiled in
@@ -314,7 +312,7 @@ vuln: ## known vulnerabilities in what is compiled in
 ##@ Simulations and soak tests
 
 # With -C instead of a package, go test shows the table of judged responses even if all tests pass.
-SIM_TEST = tests=$$(scripts/marked-tests $(1) internal/testing/sim) && MESHGW_FROM=$(FROM) MESHGW_SEEDS=$(SEEDS) \
+SIM_TEST = tests=$$(scripts/ci/marked-tests $(1) internal/testing/sim) && MESHGW_FROM=$(FROM) MESHGW_SEEDS=$(SEEDS) \
 	go test -C internal/testing/sim -vet=off -timeout 5h -run "$$tests"
 REPLAY_TEST = export MESHGW_REPLAY=1; $(SIM_TEST) -overlay $(CURDIR)/bin/replay/overlay.json
 FROM = 0
@@ -333,33 +331,33 @@ replay: replay-overlay ## the scenarios of one SEED, exactly alike in every run;
 # newer toolchain.
 .PHONY: replay-overlay
 replay-overlay:
-	go -C scripts build -o ../bin/replayoverlay ./replayoverlay
+	go -C scripts build -o ../bin/replayoverlay ./chaos/replayoverlay
 	bin/replayoverlay bin/replay
 
 .PHONY: quota-sim
 quota-sim: ## what docs/limits.md promises, by the gateway's own code in simulated meshes (minutes)
-	go -C scripts run ./quotasim
+	go -C scripts run ./bench/quotasim
 
 TRIALS ?= 1000
 .PHONY: trial-sim
 trial-sim: ## trials of route tables simulated, TRIALS of each kind (default 1000; minutes)
-	tests=$$(scripts/marked-tests trials trial) && MESHGW_TRIALS=$(TRIALS) go test -run "$$tests" -timeout 60m -v ./trial
+	tests=$$(scripts/ci/marked-tests trials trial) && MESHGW_TRIALS=$(TRIALS) go test -run "$$tests" -timeout 60m -v ./trial
 
 MINUTES ?= 10
 .PHONY: soak
 soak: ## random faults under load for MINUTES (default 10), as root
-	scripts/install-tools.sh
-	scripts/chaos --soak $(MINUTES)m
+	scripts/ci/install-tools.sh
+	scripts/chaos/run --soak $(MINUTES)m
 
 ##@ Benchmarks
 
 .PHONY: bench
 bench: build-gateway ## meshgw beside nginx, HAProxy and, with micromamba, Caddy and Traefik (Debian; 25 minutes)
-	scripts/install-tools.sh taskset:util-linux wrk:wrk h2load:nghttp2-client haproxy:haproxy valgrind:valgrind
+	scripts/ci/install-tools.sh taskset:util-linux wrk:wrk h2load:nghttp2-client haproxy:haproxy valgrind:valgrind
 	go -C scripts build -o ../bin/bench ./bench
 	[ -x bin/rivals/bin/traefik ] || ! command -v micromamba >/dev/null || \
 		micromamba create --yes --quiet --prefix $(CURDIR)/bin/rivals --channel conda-forge caddy 'traefik>=3.7' redis-server
-	nginx=$$(scripts/newest-nginx.sh) && bin/bench -nginx "$$nginx" -rivals bin/rivals/bin $(BENCH)
+	nginx=$$(scripts/bench/newest-nginx.sh) && bin/bench -nginx "$$nginx" -rivals bin/rivals/bin $(BENCH)
 
 .PHONY: bench-chart
 bench-chart: ## draw docs/performance.svg from scripts/bench/results.json
@@ -380,15 +378,15 @@ bench-tenants: build-gateway ## three real nodes with 1,000 and with 100,000 sto
 	go test -run '^$$' -bench Platform -benchtime 1x -timeout 30m ./node/internal/tenants -program "$(CURDIR)/bin/meshgw" -tenants 100000 $(BENCH)
 
 .PHONY: benchstat
-benchstat: ## those benchmarks against the newest version in scripts/release
-	scripts/benchstat.sh
+benchstat: ## those benchmarks against the newest version in scripts/release/releases.txt
+	scripts/bench/benchstat.sh
 
 .PHONY: scale
 scale: build-gateway ## what a node of a mesh of 1,000 takes, the others played (5 minutes)
-	go -C scripts run ./crowd
+	go -C scripts run ./bench/crowd
 
 .PHONY: profile
 profile: build-gateway ## renew cmd/meshgw/default.pgo, by which the compiler optimises the gateway
-	scripts/install-tools.sh taskset:util-linux wrk:wrk h2load:nghttp2-client
+	scripts/ci/install-tools.sh taskset:util-linux wrk:wrk h2load:nghttp2-client
 	go -C scripts build -o ../bin/bench ./bench
 	bin/bench -only meshgw -measure profile -seconds 40

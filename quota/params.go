@@ -16,7 +16,7 @@ const (
 	partitionDoubt = peers.PartitionDoubt
 )
 
-// The main constants of the algorithm. They were chosen by simulation: scripts/quotasim
+// The main constants of the algorithm. They were chosen by simulation: scripts/bench/quotasim
 // shows what they achieve.
 const (
 	leaseGrace    = 50 * time.Millisecond  // the home waits this much longer, so that a lease ends first at its node

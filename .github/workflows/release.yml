@@ -23,7 +23,7 @@ jobs:
         run: |
           echo "$TOKEN" | skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
           echo "$TOKEN" | helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-          scripts/publish.sh "${GITHUB_REF_NAME#v}" "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
+          scripts/release/publish.sh "${GITHUB_REF_NAME#v}" "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
       - name: Create the GitHub release
         env: {GH_TOKEN: "${{ github.token }}"}
         run: |

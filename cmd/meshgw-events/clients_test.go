@@ -8,12 +8,12 @@ import (
 	"testing"
 )
 
-var clientsDir = flag.String("clients", "", "`DIRECTORY` with the node_modules for testdata/clients, as scripts/test-events installs them")
+var clientsDir = flag.String("clients", "", "`DIRECTORY` with the node_modules for testdata/clients, as scripts/integration/test-events installs them")
 
 func TestStockClientsExchangeEvents(t *testing.T) {
 	t.Parallel()
 	if *clientsDir == "" {
-		t.Skip("needs KafkaJS, amqplib, nats.js and the CloudEvents SDK: run scripts/test-events")
+		t.Skip("needs KafkaJS, amqplib, nats.js and the CloudEvents SDK: run scripts/integration/test-events")
 	}
 	eachBroker(t, func(t *testing.T, b testBroker) {
 		t.Helper()

@@ -23,7 +23,7 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
-// rabbitDir is where a RabbitMQ is, as scripts/test-events installs it. Without one, the tests do without RabbitMQ.
+// rabbitDir is where a RabbitMQ is, as scripts/integration/test-events installs it. Without one, the tests do without RabbitMQ.
 var rabbitDir = flag.String("rabbit", "", "`DIRECTORY` of a RabbitMQ: /usr, or that of a conda environment")
 
 // TestMain lets this program be started again as a part that can be killed.

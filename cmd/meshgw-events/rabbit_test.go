@@ -37,7 +37,7 @@ const rabbitDefinitions = `{
 func TestRabbitMQ(t *testing.T) {
 	t.Parallel()
 	if *rabbitDir == "" {
-		t.Skip("needs RabbitMQ: run scripts/test-events")
+		t.Skip("needs RabbitMQ: run scripts/integration/test-events")
 	}
 	server, url := startBroker(t, "rabbit", "max_message_size = 500000", "load_definitions = "+writeFile(t, rabbitDefinitions))
 	t.Run("LaterMessageTTL", func(t *testing.T) { testLaterMessageTTL(t, url, server) })

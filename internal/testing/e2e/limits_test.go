@@ -239,7 +239,7 @@ func TestALimitHoldsOverTheMeshHoweverTheLoadIsSpread(t *testing.T) {
 		"under the limit, at one node": func() *load { return offer(t, skewed(800, ps)) },
 	} {
 		if !full() && name != "nine tenths at one node" && name != "under the limit" {
-			continue // scripts/quotasim has the same loads in simulated time
+			continue // scripts/bench/quotasim has the same loads in simulated time
 		}
 		t.Run(name, func(t *testing.T) {
 			l := begin()

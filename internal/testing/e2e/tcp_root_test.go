@@ -39,7 +39,7 @@ func asPostgres(t *testing.T, program string, args ...string) *exec.Cmd {
 	t.Helper()
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + program)
 	if len(found) == 0 {
-		t.Fatal("PostgreSQL is not installed: run scripts/install-tools.sh")
+		t.Fatal("PostgreSQL is not installed: run scripts/ci/install-tools.sh")
 	}
 	cmd := exec.Command("setpriv", append([]string{"--reuid=postgres", "--regid=postgres", "--clear-groups", "--pdeathsig=QUIT", found[0]}, args...)...)
 	cmd.Dir = "/"

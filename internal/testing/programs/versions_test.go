@@ -31,7 +31,7 @@ func TestTheChartHasTheVersionOfThePrograms(t *testing.T) {
 }
 
 func TestTheChangelogHasADatedSectionForEveryRelease(t *testing.T) {
-	want := versionsIn(t, "scripts/release", `^(\d\S+) [0-9a-f]{7,}$`)
+	want := versionsIn(t, "scripts/release/releases.txt", `^(\d\S+) [0-9a-f]{7,}$`)
 	if !strings.HasSuffix(version.Number, "-dev") {
 		want = append(want, version.Number) // a commit can't list itself, so the next commit adds it
 	}

@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// A replay needs the overlay that scripts/replayoverlay writes, and a process of its own for each scenario. The test
+// A replay needs the overlay that scripts/chaos/replayoverlay writes, and a process of its own for each scenario. The test
 // binary starts these processes from its own file.
 const (
 	replayVariable  = "MESHGW_REPLAY"         // set by make replay

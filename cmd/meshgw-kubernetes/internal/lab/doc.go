@@ -1,5 +1,5 @@
 // Package lab tests meshgw-kubernetes against a real Kubernetes API server. It uses no containers: each pod is a process
-// in its own network namespace. The tests need root and the programs that scripts/test-kubernetes installs.
+// in its own network namespace. The tests need root and the programs that scripts/integration/test-kubernetes installs.
 //
 // lab_test.go starts the lab from these parts:
 //
