@@ -22,11 +22,14 @@ GATEWAY = $$(go list -find ./... | grep -v /cmd/meshgw-)
 COMPILE_TESTS := list -export -test -f '{{/* print nothing */}}'
 BUILD = go build -pgo=$(PGO) -ldflags '-s -w -X github.com/meshgw/meshgw/internal/version.commit=$(COMMIT)' -o bin/
 
-.PHONY: help
-help:
-	@awk -F ':.*## ' '/^##@ /{printf "%s%s\n", n++ ? "\n" : "", substr($$0, 5)} /^[a-z0-9-]+:.*## /{printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
-
 ##@ Everyday
+
+.PHONY: help help-all
+help:
+	@$(MAKE) --no-print-directory help-all | sed '/^$$/,$$d'
+
+help-all: ## list all targets, including those for releases, nightly tests and benchmarks
+	@awk -F ':.*## ' '/^##@ /{printf "%s%s\n", n++ ? "\n" : "", substr($$0, 5)} /^[a-z0-9-]+:.*## /{printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: demo
 demo: ## three regions under load: what breaks, and what clients notice, for 3 min
@@ -63,7 +66,7 @@ lint: ## golangci-lint with the import rules, golines and actionlint; changes no
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes=
 
 .PHONY: check
-check: compile test test-companions build cross lint apidiff test-long race fuzz-short ## the part of make ci that needs no root
+check: lint apidiff compile test test-companions build cross-gateway test-long race ## the part of make ci that needs no root
 
 ##@ Building and releasing
 
@@ -155,7 +158,10 @@ chaos-short: ## four scenarios that break a mesh of real processes, as root (two
 
 # The results are discarded, so the compiler need not optimise them.
 CROSS := -gcflags 'all=-N -l -dwarf=false'
-.PHONY: cross
+.PHONY: cross cross-gateway
+cross-gateway: ## check that the gateway compiles for macOS on arm64
+	GOOS=darwin GOARCH=arm64 go build $(CROSS) -ldflags '-s -w' -o /dev/null ./cmd/meshgw
+
 cross: ## check that the programs and their tests compile for macOS on arm64, and the gateway for Linux on arm64
 	GOOS=darwin GOARCH=arm64 go build $(CROSS) -ldflags '-s -w' $(PROGRAMS)
 	GOOS=darwin GOARCH=arm64 go $(COMPILE_TESTS) $(CROSS) ./...
@@ -179,26 +185,37 @@ test-dist: ## build packages, image and chart, install each and send it a reques
 .PHONY: tools
 tools: ## install the Debian packages that make ci needs, as root
 	scripts/ci/install-tools.sh
-	scripts/ci/install-tools.sh rpm:rpm
 
 # The workflow .github/workflows/ci.yml runs each of these groups as a job.
+ci-checks := lint apidiff
 ci-tests := test-laptop compile test-companions test-long
 ci-system := compile-programs test-root chaos-short
 ci-race := race
-ci-checks := lint apidiff cross fuzz-short site
-ci-packages := build test-dist
+ci-packages := build cross-gateway
 .PHONY: ci ci-tests ci-system ci-race ci-checks ci-packages
-ci: ## what CI runs for every change: check, test-root, chaos-short, site and test-dist, as root (Debian, Node.js 20)
-	scripts/ci/run-steps tools $(ci-tests) $(ci-system) $(ci-race) $(ci-checks) $(ci-packages)
+ci: ## what CI runs for every change: check, test-root and chaos-short, as root (Debian, Node.js 20)
+	scripts/ci/run-steps $(ci-checks) # if one of these fails, no test starts
+	scripts/ci/run-steps tools $(ci-tests) $(ci-system) $(ci-race) $(ci-packages)
 
 ci-tests ci-system ci-race ci-checks ci-packages:
 	scripts/ci/run-steps tools $($@)
 
+.PHONY: release-check sim-short chaos-platform
+release-check: ## the slow checks that a release needs besides make ci, as root on an idle machine (Debian, Node.js 20; an hour)
+	scripts/ci/run-steps cross test-dist fuzz-short site test-release sim-short chaos-platform
+
+sim-short:
+	$(MAKE) --no-print-directory sim SEEDS=40
+
+chaos-platform:
+	scripts/ci/install-tools.sh
+	scripts/chaos/run platform
+
 ##@ Nightly tests
 
 # The workflow .github/workflows/ci.yml runs each of these targets as a job. Split a target that needs more than two
-# hours on two cores. Unlike in .ci/run, test-dist builds with profile-guided optimisation here, as a release does.
-NIGHTLY := test-dist test-full test-e2e sim-full sim-year sim-new test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos \
+# hours on two cores.
+NIGHTLY := test-dist cross site test-full test-e2e sim-full sim-year sim-new test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos \
 	test-kubernetes test-gateway-api test-chart test-collector test-events test-machines vuln
 .PHONY: nightly nightly-targets
 nightly: ## what CI runs every night, as root (many hours; Debian, micromamba)

@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        group: [ci-tests, ci-system, ci-race, ci-checks, ci-packages]
+        group: [ci-checks, ci-tests, ci-system, ci-race, ci-packages]
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0} # the last release is compared with
