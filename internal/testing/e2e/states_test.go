@@ -22,9 +22,10 @@ import (
 // The directory of 0.5.0 has a set with a lifetime, for one node only.
 // The directory of 0.6.0 has a kept drain and a reset. Package node/certificates has the sample of certificates in parts.
 // The directory of 0.7.0 has stored tenants. Package node/limits tests its monthly counts, which end by the clock.
+// The directory of 0.8.0 has checksums, a mesh ID, a drained region and tenants with a billing day.
 func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"} {
+	for _, release := range []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t)
@@ -57,14 +58,19 @@ func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
 			if release == "0.6.0" {
 				checkKeptDrainAndReset(t, a)
 			}
-			if release == "0.7.0" {
+			if release == "0.7.0" || release == "0.8.0" {
 				checkStoredTenants(t, a)
+			}
+			if release == "0.8.0" {
+				w.says(a, 0, []string{"status"}, "bce04e33dc44331a")
+				w.says(a, 0, []string{"region", "list"}, "database migration")
+				w.says(a, 0, []string{"tenant", "show", "valid", "-o", "json"}, `"billing_day": 15`)
 			}
 		})
 	}
 }
 
-// checkStoredTenants checks the sample of 0.7.0, in which each key is named after its fate.
+// checkStoredTenants checks the tenants of a sample, in which each key is named after its fate.
 func checkStoredTenants(t *testing.T, p *process) {
 	t.Helper()
 	for key, status := range map[string]int{"valid": 200, "revoked": 401, "suspended": 403, "removed": 401} {

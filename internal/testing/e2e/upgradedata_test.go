@@ -53,6 +53,9 @@ func (m *upgradeMesh) storeSamples() {
 		{"certificates", m.storeIssuedCertificates},
 		{"tenant", m.storeTenant},
 		{"month", m.storeMonth},
+		{"billing-day", m.storeBillingDay},
+		{"region-drain", m.storeRegionDrain},
+		{"mesh-id", m.storeMeshID},
 		{"history", m.storeHistory}, // last, because the history keeps 50 changes, and the whole test makes a few more
 	} {
 		name := m.named(kind.name)
@@ -222,6 +225,42 @@ routes: [{name: %[1]s, match: [{path: /%[1]s}], limits: [%[1]s], respond: {statu
 			return nil
 		}
 		return err
+	}
+}
+
+func (m *upgradeMesh) storeBillingDay(name string) nodeCheck {
+	m.command("tenant", "put", name, "--plan", "pro", "--billing-day", "15")
+	return func(p *process) error {
+		shown, err := m.try("meshgw", "tenant", "show", name, "-o", "json", "--admin", p.listen.Admin)
+		if !strings.Contains(shown, `"billing_day": 15`) {
+			return errors.Join(err, fmt.Errorf("the billing day is gone: %s", shown))
+		}
+		return nil
+	}
+}
+
+// storeRegionDrain drains the region us, which has no endpoint of the upstream, so that no request moves.
+func (m *upgradeMesh) storeRegionDrain(name string) nodeCheck {
+	m.command("region", "drain", "us", "--upstream", m.named("secret"), "-m", name)
+	return func(p *process) error {
+		drains, err := p.Admin.RegionDrains(m.t.Context())
+		if !slices.ContainsFunc(drains, func(d api.RegionDrain) bool { return d.Reason == name }) {
+			return errors.Join(err, fmt.Errorf("got the drains %+v", drains))
+		}
+		return nil
+	}
+}
+
+// storeMeshID remembers the ID that the mesh has taken since it stored a secret.
+func (m *upgradeMesh) storeMeshID(string) nodeCheck {
+	first := ""
+	return func(p *process) error {
+		status, err := p.status()
+		first = cmp.Or(first, status.MeshID)
+		if first == "" || status.MeshID != first {
+			return errors.Join(err, fmt.Errorf("got the mesh ID %q, want %q", status.MeshID, first))
+		}
+		return nil
 	}
 }
 
