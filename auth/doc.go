@@ -8,4 +8,18 @@
 // lookup, without allocation. All types are safe for concurrent use.
 //
 // No error, log or return value contains a credential.
+//
+// # Why tokens are verified here
+//
+// go-jose parses key sets, but it does not verify tokens, because version 4.1.9 would change which tokens are
+// accepted:
+//
+//   - It rejects an HS256 secret of fewer than 32 bytes and the algorithm name Ed25519. Both work in released
+//     versions of meshgw.
+//   - It accepts other spellings of the same token, with line breaks or with unused base64 bits set. It also accepts
+//     PSS salts of any length.
+//   - It parses the keys and certificates in a token's header, such as x5c, before it checks the signature.
+//   - It returns the same error for a short secret and for a wrong signature.
+//
+// The library would not save CPU time either. It takes as long for RS256 and ES256, and longer for HS256.
 package auth
