@@ -26,7 +26,8 @@ func (p *Table) identifyHash(rule *routetable.Rule, sum [32]byte) (*Tenant, cred
 	}
 	label := labeler.LabelOf(sum)
 	if t != nil {
-		return t, credentials.KeyLabel{Tenant: t.Name, Name: label.Name} // the key may have expired since the first lookup
+		// The key may have expired since the first lookup.
+		return t, credentials.KeyLabel{Tenant: t.Name, Name: label.Name}
 	}
 	if !label.Expired {
 		return nil, credentials.KeyLabel{}
