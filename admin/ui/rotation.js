@@ -31,56 +31,66 @@ export function undrainNode(name) {
 }
 
 export async function drainEndpoint(url) {
-  const { warnings } = await setWeight(url, 0, { dry_run: true });
+  const { warnings } = await setWeight(url, () => 0, { dry_run: true });
   ask({
     warnings,
     title: `Drain ${url}?`,
     text: "All nodes stop sending it new requests. This page says when it has finished its requests and can be stopped.",
     label: "Drain",
     change: async () => {
-      const { version } = await setWeight(url, 0, { message: `drain ${url}` });
+      const { version } = await setWeight(url, () => 0, { message: `drain ${url}` });
       followDrain(url, version);
       return `${url} is draining`;
     },
   });
 }
 
-export function undrainEndpoint(url) {
+export async function undrainEndpoint(url) {
+  const { weights, unknown } = await weightsBeforeDrain(url);
+  const detail = "the history does not have the previous weight, so the endpoint gets the default weight. To set another weight, run meshgw endpoint undrain with --weight.";
   ask({
+    warnings: unknown.map((name) => ({ object: `upstream/${name}`, detail })),
     title: `Undrain ${url}?`,
-    text: "It gets requests again, with the weight that it had before it was drained.",
+    text: unknown.length > 0 ? "It gets requests again." : "It gets requests again, with the weight that it had before it was drained.",
     label: "Undrain",
     change: async () => {
-      await setWeight(url, await weightBefore(url), { message: `undrain ${url}` });
+      await setWeight(url, (name) => weights.get(name), { message: `undrain ${url}` });
       return `${url} gets requests again`;
     },
   });
 }
 
 const same = (a, b) => a.replace(/\/+$/, "") === b.replace(/\/+$/, "");
+const findEndpoint = (upstream, url) => (upstream.endpoints ?? []).find((e) => same(e.url, url));
 
-// setWeight changes the weight of an endpoint in all upstreams that have it. It does nothing if
-// somebody else changes the table meanwhile.
-async function setWeight(url, weight, options) {
+// setWeight changes the weight of an endpoint in all upstreams that have it. weightIn returns the
+// weight for an upstream's name. setWeight does nothing if another user changes the table meanwhile.
+async function setWeight(url, weightIn, options) {
   const { body: table, tag } = await getTagged("/v1/routes");
-  const upstreams = (table.upstreams ?? []).filter((u) => (u.endpoints ?? []).some((e) => same(e.url, url)));
+  const upstreams = (table.upstreams ?? []).filter((u) => findEndpoint(u, url));
   if (upstreams.length === 0) throw new Error(`no upstream has an endpoint ${url}`);
-  for (const e of upstreams.flatMap((u) => u.endpoints)) {
-    if (same(e.url, url)) Object.assign(e, { weight, keep_sessions: undefined });
+  for (const u of upstreams) {
+    for (const e of u.endpoints) {
+      if (same(e.url, url)) Object.assign(e, { weight: weightIn(u.name), keep_sessions: undefined });
+    }
   }
   return post(`/v1/routes?${new URLSearchParams(options)}`, { upstreams }, { "If-Match": tag });
 }
 
-// weightBefore returns the weight from the version before the last drain; undefined is the default.
-async function weightBefore(url) {
-  const history = await get("/v1/routes/history");
-  for (const [i, change] of history.slice(0, -1).entries()) {
-    if (change.message !== `drain ${url}`) continue;
-    const table = await get(`/v1/routes?version=${encodeURIComponent(history[i + 1].id)}`);
-    const weight = (table.upstreams ?? []).flatMap((u) => u.endpoints ?? []).find((e) => same(e.url, url))?.weight;
-    if (weight !== 0) return weight; // else it was already drained, for example with --keep-sessions
+// weightsBeforeDrain returns the last weight other than 0 that an endpoint had in each upstream;
+// undefined is the default. unknown names the upstreams for which the history lacks that weight.
+async function weightsBeforeDrain(url) {
+  const [table, history] = await Promise.all([get("/v1/routes"), get("/v1/routes/history")]);
+  const changes = history.flatMap((changeset) => changeset.changes).filter((c) => c.kind === "upstream");
+  const weights = new Map();
+  const unknown = [];
+  for (const u of (table.upstreams ?? []).filter((u) => findEndpoint(u, url))) {
+    const earlier = changes.filter((c) => c.name === u.name).map((c) => JSON.parse(c.before ?? "{}"));
+    const endpoint = [u, ...earlier].map((version) => findEndpoint(version, url)).find((e) => e?.weight !== 0);
+    if (endpoint) weights.set(u.name, endpoint.weight);
+    else unknown.push(u.name);
   }
-  return undefined;
+  return { weights, unknown };
 }
 
 // followDrain tells when no node uses the endpoint any more.

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -84,6 +83,9 @@ The output then lists the nodes that still send requests or do not respond.`,
 	})
 }
 
+const unknownWeightWarning = "warning: the history does not have the endpoint's previous weight in upstream %s, " +
+	"so it gets the default weight.\nTo set another weight: meshgw endpoint undrain %s --weight N\n"
+
 func endpointUndrainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "undrain URL",
@@ -96,9 +98,12 @@ func endpointUndrainCommand() *cobra.Command {
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		weightIn := func(string) *int { return weight }
 		if !cmd.Flags().Changed("weight") {
-			before, err := weightsBeforeDrain(cmd.Context(), client, args[0])
+			before, unknown, err := weightsBeforeDrain(cmd.Context(), client, args[0])
 			if err != nil {
 				return err
+			}
+			for _, upstream := range unknown {
+				printf(cmd.ErrOrStderr(), unknownWeightWarning, upstream, shellQuote(args[0]))
 			}
 			weightIn = func(upstream string) *int { return before[upstream] }
 		} else if *weight < 1 {
@@ -146,73 +151,6 @@ func servedOnlyBy(all []api.Upstream, endpoint string) (names []string) {
 }
 
 func isSameEndpoint(a, b string) bool { return strings.TrimRight(a, "/") == strings.TrimRight(b, "/") }
-
-// weightsBeforeDrain returns the weights that an endpoint had in each upstream before it was last
-// drained. Those that are missing or nil are the default. It looks past drains of an endpoint that was
-// already drained, as after --keep-sessions.
-func weightsBeforeDrain(ctx context.Context, client *api.Client, endpoint string) (map[string]*int, error) {
-	history, err := client.History(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for i, change := range history {
-		if url, ok := strings.CutPrefix(change.Message, "drain "); !ok || !isSameEndpoint(url, endpoint) {
-			continue
-		}
-		upstreams, err := upstreamsBefore(ctx, client, history[i:])
-		if err != nil {
-			return nil, fmt.Errorf("read the upstreams before the drain, or give the weight with --weight: %w", err)
-		}
-		if weights := weightsIn(upstreams, endpoint); len(weights) > 0 {
-			return weights, nil
-		}
-	}
-	return map[string]*int{}, nil
-}
-
-// upstreamsBefore returns the upstreams as they were before the first changeset of history. It prefers the changeset's
-// own copies, because the edits of a controller soon make the whole table of that time too old to be shown.
-func upstreamsBefore(
-	ctx context.Context,
-	client *api.Client,
-	history []api.Changeset,
-) (all []routetable.Upstream, err error) {
-	for _, c := range history[0].Changes {
-		if c.Kind != routetable.KindUpstream || c.Before == "" {
-			continue
-		}
-		var u routetable.Upstream
-		if err := json.Unmarshal([]byte(c.Before), &u); err != nil {
-			return nil, err
-		}
-		all = append(all, u)
-	}
-	if len(all) > 0 || len(history) == 1 {
-		return all, nil
-	}
-	doc, _, err := client.Document(ctx, history[1].ID, true) // nodes of version 0.3.0 don't send Change.Before
-	if err != nil {
-		return nil, err
-	}
-	file, err := routefile.Decode(nil, routefile.Source{Data: doc})
-	if err != nil {
-		return nil, err
-	}
-	return file.Spec.Upstreams, nil
-}
-
-// weightsIn returns the weights of an endpoint, for the upstreams in which it is not drained.
-func weightsIn(upstreams []routetable.Upstream, endpoint string) map[string]*int {
-	weights := map[string]*int{}
-	for _, u := range upstreams {
-		for _, e := range u.Endpoints {
-			if isSameEndpoint(e.URL, endpoint) && (e.Weight == nil || *e.Weight > 0) {
-				weights[u.Name] = e.Weight
-			}
-		}
-	}
-	return weights
-}
 
 // weightChange is what drain or undrain does to an endpoint.
 type weightChange struct {
