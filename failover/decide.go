@@ -17,7 +17,7 @@ type NodeReport struct {
 }
 
 // cannotConnect reports whether the node's breaker is open for failed connections. The reason of a breaker begins with
-// the Kind that opened it.
+// the Kind that opened it. Nodes of every release read that word from gossip, so it is a wire format and must not change.
 func (r NodeReport) cannotConnect() bool {
 	return r.Open && strings.HasPrefix(r.Reason, ConnectFailed.String())
 }

@@ -7,7 +7,8 @@ import (
 	"sync"
 )
 
-// ErrUnknownState is the error of a FetchResult if the peer does not replicate the state.
+// ErrUnknownState is the error of a FetchResult if the peer does not replicate the state. The peer sends
+// only the text, and nodes of every release recognize it, so the text is a wire format and must not change.
 var ErrUnknownState = errors.New("unknown state")
 
 // A FetchResult is the result of fetching a State from one address.

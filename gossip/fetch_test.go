@@ -47,3 +47,9 @@ func TestNothingIsFetchedWithoutTheKey(t *testing.T) {
 		}
 	})
 }
+
+func TestAnUnknownStateIsReportedWithTheTextOfReleasedNodes(t *testing.T) {
+	if got, want := gossip.ErrUnknownState.Error(), "unknown state"; got != want {
+		t.Errorf("got %q, want %q, which other releases send and expect", got, want)
+	}
+}
