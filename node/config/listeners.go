@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"go.yaml.in/yaml/v4"
 
@@ -41,7 +40,7 @@ func (f *settingsFile) more(list *yaml.Node) {
 		if wrong := textfile.TypeErrors(err); wrong != nil {
 			for _, e := range wrong {
 				what := e.Cause
-				if field, unknown := strings.CutPrefix(what, textfile.UnknownKey); unknown {
+				if field := e.UnknownKey; field != "" {
 					what = fmt.Sprintf("unknown field %q%s", field, textfile.DidYouMean(field, moreFields))
 				}
 				f.mistake(&yaml.Node{Line: e.Line, Column: e.Column}, errors.New(what))

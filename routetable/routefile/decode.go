@@ -307,6 +307,19 @@ func parseBool(text string) (value, ok bool) {
 	return false, false
 }
 
+// namedKeys lists the keys of a block for an error message. It is empty if t is not a block, or has too many keys.
+func namedKeys(t reflect.Type) string {
+	const maxNamed = 10 // a longer list would hide the error
+	if t.Kind() != reflect.Struct || t == reflect.TypeFor[routetable.Rate]() || t.NumField() > maxNamed {
+		return ""
+	}
+	var keys []string
+	for f := range t.Fields() {
+		keys = append(keys, fieldName(f))
+	}
+	return strings.Join(keys, ", ")
+}
+
 // expected describes the type of a field in error messages.
 func expected(t reflect.Type) string {
 	switch t {
@@ -327,20 +340,15 @@ func expected(t reflect.Type) string {
 	case reflect.Float64:
 		return "a number"
 	case reflect.Slice:
-		if of := expected(t.Elem()); strings.Contains(of, "mapping with") {
-			return "a list of mappings" + strings.TrimPrefix(of, "a mapping")
+		if keys := namedKeys(t.Elem()); keys != "" {
+			return "a list of mappings with " + keys
 		}
 		return "a list"
 	case reflect.Struct:
-		const maxNamed = 10 // keys; a longer list would hide the error
-		var keys []string
-		for f := range t.Fields() {
-			keys = append(keys, fieldName(f))
+		if keys := namedKeys(t); keys != "" {
+			return "a mapping with " + keys
 		}
-		if len(keys) == 0 || len(keys) > maxNamed {
-			return "a mapping"
-		}
-		return "a mapping with " + strings.Join(keys, ", ")
+		return "a mapping"
 	case reflect.Map:
 		return "a mapping"
 	}

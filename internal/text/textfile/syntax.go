@@ -57,15 +57,19 @@ func (s *syntax) usual() *Error {
 		isComment := strings.HasPrefix(line, "//") || strings.HasPrefix(line, "/*")
 		switch {
 		case n == s.at.Line && strings.HasPrefix(strings.TrimLeft(s.line(n), " "), "\t"):
-			return &Error{n, 1, "expected spaces, got a tab: YAML is indented with spaces"}
+			return &Error{Line: n, Column: 1, Cause: "expected spaces, got a tab: YAML is indented with spaces"}
 		case template.MatchString(s.line(n)), n == s.at.Line && template.MatchString(line):
-			return &Error{n, 1, "expected YAML, got a template: render it first, as helm template does"}
+			return &Error{
+				Line:   n,
+				Column: 1,
+				Cause:  "expected YAML, got a template: render it first, as helm template does",
+			}
 		case (isJSON || !begun) && isComment: // further down in YAML, such a line may be part of a text
-			return &Error{n, 1, "expected a key, got a comment: comments begin with #"}
+			return &Error{Line: n, Column: 1, Cause: "expected a key, got a comment: comments begin with #"}
 		case n >= s.at.Line-1 && keyWithoutSpace.MatchString(line) && strings.Contains(s.Message, "mapping values"):
-			return &Error{n, 1, "expected a space after the colon of the key"}
+			return &Error{Line: n, Column: 1, Cause: "expected a space after the colon of the key"}
 		case n == s.at.Line && dashWithoutSpace.MatchString(line):
-			return &Error{n, 1, "expected a space after the - of a list"}
+			return &Error{Line: n, Column: 1, Cause: "expected a space after the - of a list"}
 		}
 		begun = begun || line != ""
 	}

@@ -25,6 +25,8 @@ type Error struct {
 	Line   int // from 1
 	Column int // from 1, in characters
 	Cause  string
+
+	UnknownKey string // set if the cause is a key that its mapping must not have
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Cause) }

@@ -19,22 +19,20 @@ func TypeErrors(err error) (all []*Error) {
 		found = []*yaml.LoadError{one}
 	}
 	for _, e := range found {
-		cause := e.Message
-		if m := wrongType.FindStringSubmatch(cause); m != nil {
-			cause = "expected " + wantedType(m[3]) + ", got " + foundType(m[1], m[2])
-		} else if m := unknownField.FindStringSubmatch(cause); m != nil {
-			cause = UnknownKey + m[1]
+		wrong := &Error{Line: e.Mark.Line, Column: e.Mark.Column, Cause: e.Message}
+		if m := wrongType.FindStringSubmatch(e.Message); m != nil {
+			wrong.Cause = "expected " + wantedType(m[3]) + ", got " + foundType(m[1], m[2])
+		} else if m := unknownField.FindStringSubmatch(e.Message); m != nil {
+			wrong.Cause = "unknown key " + m[1]
+			wrong.UnknownKey = m[1]
 		}
-		all = append(all, &Error{Line: e.Mark.Line, Column: e.Mark.Column, Cause: cause})
+		all = append(all, wrong)
 	}
 	return all
 }
 
 // wrongType matches how the decoder says that a value has another type than its field.
 var wrongType = regexp.MustCompile("^cannot construct !!(\\w+)(?: `(.*)`)? into (.*)$")
-
-// UnknownKey is how the Cause of an Error begins if a mapping has a key that is not expected. The key follows.
-const UnknownKey = "unknown key "
 
 // unknownField matches how it says that a mapping has a key that is not expected.
 var unknownField = regexp.MustCompile(`^field (\S+) not found in type `)
