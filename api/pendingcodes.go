@@ -21,3 +21,9 @@ const (
 	DriftUnreachable = "unreachable"  // The node has failed or is cut off.
 	DriftNotServed   = "not_served"   // The node has the newest route table, but cannot serve all of it.
 )
+
+// Values of Endpoint.RuledOutBy.
+const (
+	RuledOutByHealthCheck = "health_check" // The endpoint fails the health checks of its region.
+	RuledOutByBreaker     = "breaker"      // The nodes of its region have opened their circuit breakers.
+)

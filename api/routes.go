@@ -131,7 +131,17 @@ type MeshExplanation struct {
 type Unanswered struct {
 	Node   string `json:"node"`   // The name of the node.
 	Reason string `json:"reason"` // The error, such as a timeout.
+
+	Code string `json:"code,omitempty"` // The reason for programs: `timeout` or `certificate_expired`. It is absent for other errors.
 }
+
+// Values of Unanswered.Code.
+const (
+	UnansweredTimeout = "timeout" // The node did not respond in time.
+
+	// UnansweredCertificateExpired means that a mesh certificate is outside its dates, by the clock of the other node.
+	UnansweredCertificateExpired = "certificate_expired"
+)
 
 // SameAs reports whether both results are equal, apart from the node.
 func (e Explanation) SameAs(o Explanation) bool {

@@ -194,6 +194,8 @@ type DriftNode struct {
 	Since          time.Time `json:"since,omitzero"`  // When the node fell behind.
 
 	Code string `json:"code,omitempty"` // The reason for programs: `not_received`, `unreachable` or `not_served`.
+
+	UnreachableSince time.Time `json:"unreachable_since,omitzero"` // When the node became unreachable, for the code `unreachable`.
 }
 
 // Upstream is an upstream with its endpoints, as this node sees them.
@@ -232,6 +234,9 @@ type Endpoint struct {
 	Breaker  string    `json:"breaker"`          // The state of the circuit breaker: `closed`, `open` or `half_open`.
 	Reason   string    `json:"reason,omitempty"` // The reason for the state.
 	Inflight int       `json:"inflight"`         // The number of requests in progress from this node.
+
+	RuledOutBy string `json:"ruled_out_by,omitempty"` // What has taken the endpoint out of service for its whole region: `health_check` or `breaker`. It is absent in other cases.
+	Failure    string `json:"failure,omitempty"`      // The `reason` without the mechanism and the node that have found the failure.
 
 	KeepsSessions bool `json:"keeps_sessions,omitempty"` // Whether sticky clients use the endpoint even if its weight is 0.
 

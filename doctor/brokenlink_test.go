@@ -12,7 +12,7 @@ func TestPacketsOfAThirdNodeDoNotCountForABrokenLink(t *testing.T) {
 	r := well()
 	r.Answers = r.Answers[:2]
 	r.Silent = []doctor.Unreachable{
-		{Name: "us-1", Region: "us", Status: api.MemberAlive, Reason: "context deadline exceeded"},
+		{Name: "us-1", Region: "us", Status: api.MemberAlive, Reason: "context deadline exceeded", Code: api.UnansweredTimeout},
 	}
 	member(r, "eu-1", "us-1").Reached = false
 	var findings string

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/oldernodes"
 	"github.com/meshgw/meshgw/internal/trend"
 )
 
@@ -111,14 +112,14 @@ func (r Survey) harmFinding(routes []*routeShares) api.Finding {
 func (r Survey) addOlderBlames(all []api.Finding, routes []*routeShares) []api.Finding {
 	for _, a := range r.Answers {
 		b := a.Routes.Blamed
-		if b == nil || a.Trends != nil || b.Undo == showHistory { // the first version cannot be undone
+		if b == nil || a.Trends != nil || oldernodes.BlamesFirstVersion(b.Undo) {
 			continue
 		}
 		isConfirmed := slices.ContainsFunc(routes, func(route *routeShares) bool {
 			_, isFailing := route.Failing()
 			return route.Name == b.Route && isFailing
 		})
-		i := slices.IndexFunc(all, func(f api.Finding) bool { return f.Next == b.Undo })
+		i := slices.IndexFunc(all, func(f api.Finding) bool { return f.Change == b.Version })
 		switch {
 		case i >= 0 && !slices.Contains(all[i].Nodes, a.Node):
 			all[i].Nodes = append(all[i].Nodes, a.Node)

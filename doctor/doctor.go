@@ -41,6 +41,7 @@ type Unreachable struct {
 	Name, Region string
 	Status       string // the status in Serf
 	Reason       string
+	Code         string  // as in api.Unanswered
 	Descriptors  float64 // share of its file descriptors in use at its last report; 0 = unknown
 }
 
@@ -71,7 +72,7 @@ func Diagnose(r Survey) api.Diagnosis {
 		d.Nodes = append(d.Nodes, a.Node)
 	}
 	for _, s := range r.Silent {
-		d.Unanswered = append(d.Unanswered, api.Unanswered{Node: s.Name, Reason: s.Reason})
+		d.Unanswered = append(d.Unanswered, api.Unanswered{Node: s.Name, Reason: s.Reason, Code: s.Code})
 	}
 	r.recall(d.Checks)
 	d.Incidents = r.incidents(d.Checks, shares)

@@ -242,7 +242,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 		"a node whose clock is wrong by years": {
 			func(r *doctor.Survey) {
 				r.Answers = r.Answers[:2]
-				r.Silent = []doctor.Unreachable{{Name: "us-1", Region: "us", Status: api.MemberAlive, Reason: "remote error: tls: expired certificate"}}
+				r.Silent = []doctor.Unreachable{{Name: "us-1", Region: "us", Status: api.MemberAlive, Reason: "remote error: tls: expired certificate", Code: api.UnansweredCertificateExpired}}
 			},
 			"members",
 			[]string{"us-1 is alive in gossip, but does not respond: remote error: tls: expired certificate (or a clock is wrong)"},
@@ -251,7 +251,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 		"a node that is stopped": {
 			func(r *doctor.Survey) {
 				r.Answers = r.Answers[:2]
-				r.Silent = []doctor.Unreachable{{Name: "us-1", Region: "us", Status: api.MemberAlive, Reason: "deadline exceeded"}}
+				r.Silent = []doctor.Unreachable{{Name: "us-1", Region: "us", Status: api.MemberAlive, Reason: "deadline exceeded", Code: api.UnansweredTimeout}}
 				member(*r, "eu-1", "us-1").Reached, member(*r, "eu-2", "us-1").Reached = false, false
 			},
 			"members",
@@ -310,7 +310,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 					r.Answers[i].Strays = []doctor.Stray{{Name: "us-1", Address: "10.0.0.9:7946", From: "10.0.0.9"}}
 				}
 				r.Answers = r.Answers[:2]
-				r.Silent = []doctor.Unreachable{{Name: "us-1", Region: "us", Status: api.MemberAlive, Reason: "dial tcp 10.0.0.9:7946: i/o timeout"}}
+				r.Silent = []doctor.Unreachable{{Name: "us-1", Region: "us", Status: api.MemberAlive, Reason: "dial tcp 10.0.0.9:7946: i/o timeout", Code: api.UnansweredTimeout}}
 			},
 			"members",
 			[]string{"us-1 reaches eu-1, eu-2, but cannot be reached from there at 10.0.0.9:7946: port 7946 is closed"},
@@ -319,7 +319,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 		"a node to which no connection opens": {
 			func(r *doctor.Survey) {
 				r.Answers = r.Answers[:2]
-				r.Silent = []doctor.Unreachable{{Name: "us-1", Region: "us", Status: api.MemberAlive, Reason: "context deadline exceeded"}}
+				r.Silent = []doctor.Unreachable{{Name: "us-1", Region: "us", Status: api.MemberAlive, Reason: "context deadline exceeded", Code: api.UnansweredTimeout}}
 			},
 			"members",
 			[]string{"us-1 is alive in gossip, but does not respond: context deadline exceeded. UDP packets arrive, so TCP to the gossip port is probably blocked"},
@@ -329,7 +329,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 			func(r *doctor.Survey) {
 				r.Answers = r.Answers[:1]
 				for _, name := range []string{"eu-2", "us-1"} {
-					r.Silent = append(r.Silent, doctor.Unreachable{Name: name, Status: api.MemberAlive, Reason: "context deadline exceeded"})
+					r.Silent = append(r.Silent, doctor.Unreachable{Name: name, Status: api.MemberAlive, Reason: "context deadline exceeded", Code: api.UnansweredTimeout})
 				}
 				member(*r, "eu-1", "us-1").Reached = false
 			},

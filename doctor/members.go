@@ -114,9 +114,7 @@ func (r Survey) silentMembers(lost groups[string], strays groups[Stray]) (all []
 			continue
 		}
 		kind := alike{reason: s.Reason[strings.LastIndex(s.Reason, ": ")+1:] + s.clockHint()}
-		// These are the errors of Go's network code, which reach us as text if another node has relayed the call.
-		timeout := strings.Contains(kind.reason, "deadline exceeded") || strings.Contains(kind.reason, "timeout")
-		kind.onlyUDP = timeout && r.reachedFromHere(s.Name) && !r.isOnLoopback(s.Name)
+		kind.onlyUDP = s.Code == api.UnansweredTimeout && r.reachedFromHere(s.Name) && !r.isOnLoopback(s.Name)
 		if _, known := full[kind]; !known {
 			full[kind] = s.Reason + s.clockHint()
 		}
@@ -165,9 +163,9 @@ func (r Survey) successor(failed string) string {
 	return ""
 }
 
-// clockHint adds another possible cause of an "expired" certificate.
+// clockHint adds another possible cause of an expired certificate.
 func (s Unreachable) clockHint() string {
-	if strings.Contains(s.Reason, "expired") { // a certificate that is not valid yet gives this text too
+	if s.Code == api.UnansweredCertificateExpired { // a certificate that is not valid yet has this code too
 		return " (or a clock is wrong)"
 	}
 	return ""

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/oldernodes"
 )
 
 // Unfinished has operations that were started and never completed, and problems that only
@@ -214,15 +215,11 @@ func removeFiles(node string, paths []string) string {
 	return onNode(node, strings.Join(command, " ")) + ", if no entry is missing"
 }
 
-// reloadErrors reports files that could not be reloaded. With some, such as the keyring, the settings are bad,
-// too: staleSettings reports those.
+// reloadErrors reports files that could not be reloaded.
 func (r Survey) reloadErrors() (all []api.Finding) {
 	for _, a := range r.Answers {
 		for _, why := range a.Unfinished.Unread {
-			if slices.ContainsFunc(a.Unfinished.BadSettings, func(bad string) bool {
-				_, cause, _ := strings.Cut(bad, ": ")
-				return cause != "" && strings.HasSuffix(why, cause)
-			}) {
+			if oldernodes.RepeatsBadSettings(why, a.Unfinished.BadSettings) {
 				continue
 			}
 			all = append(all, api.Finding{

@@ -28,7 +28,7 @@ func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
 			func(r *doctor.Survey) { r.Answers[2].Unfinished.Unread = []string{"tls.pem: no certificate in it"} },
 			"certificates", "us-1 could not reload a file and keeps using its previous content: tls.pem: no certificate in it", "meshgw reload # on us-1, after you have corrected it",
 		},
-		"a keyring that is broken, once": {
+		"a broken keyring that an older node reports twice": {
 			func(r *doctor.Survey) {
 				r.Answers[2].Unfinished.Unread = []string{"the old keys stay in use: read keyring ring.json: line 1: no key"}
 				r.Answers[2].Unfinished.BadSettings = []string{"--keyring: keyring ring.json: line 1: no key"}

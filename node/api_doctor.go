@@ -48,6 +48,7 @@ func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
 		round.Silent = append(round.Silent, doctor.Unreachable{
 			Name:        u.Node,
 			Reason:      u.Reason,
+			Code:        u.Code,
 			Region:      cmp.Or(info.Report.Region, info.Member.Region),
 			Status:      info.Member.Status,
 			Descriptors: info.Report.Load.Descriptors,

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/meshgw/meshgw/internal/state/keyring"
 	"github.com/meshgw/meshgw/internal/text/redact"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/internal/credentialfiles"
@@ -22,10 +23,14 @@ func (n *Node) Reload() error {
 	n.reloadMu.Lock()
 	defer n.reloadMu.Unlock()
 	badSettings := n.reloadSettings() // renewed certificates don't wait until they are mended
-	err := n.reloadFiles()
-	n.unfinishedWork.failedReload.Store(errorLines(err))
+	unread := n.reloadFiles()
+	err := errors.Join(badSettings, errors.Join(unread...))
+	if keyring.IsFileError(badSettings) {
+		// The doctor reports a broken keyring once, as a mistake with which the node would not start.
+		unread = slices.DeleteFunc(unread, keyring.IsFileError)
+	}
+	n.unfinishedWork.failedReload.Store(errorLines(errors.Join(unread...)))
 	n.self.Log.Info().Msg("reloaded")
-	err = errors.Join(badSettings, err)
 	// The route file has its own watcher, which logs and reports its errors.
 	if fileErr := n.routes.RecheckFile(); fileErr != nil {
 		err = errors.Join(err, fmt.Errorf("the route file is not applied; the current routes stay in use: %w", fileErr))
@@ -34,7 +39,7 @@ func (n *Node) Reload() error {
 }
 
 // reloadFiles reads the certificates, keys and tokens again, and reopens the access log. It logs and returns all errors.
-func (g *gateway) reloadFiles() error {
+func (g *gateway) reloadFiles() []error {
 	var errs []error
 	check := func(err error, message string) {
 		if err != nil {
@@ -52,14 +57,16 @@ func (g *gateway) reloadFiles() error {
 	g.plane.RecheckClientCertificates()
 	check(g.admin.reloadTokens(&g.self.Config), "admin tokens not reloaded; the old ones stay valid")
 	check(g.meshTLS.Reload(), "mesh certificates not reloaded; the old ones stay in use")
-	check(g.mesh.ReloadKeys(), "keyring not reloaded; the old keys stay in use")
+	if err := g.mesh.ReloadKeys(); err != nil {
+		check(keyring.FileError{Err: err}, "keyring not reloaded; the old keys stay in use")
+	}
 	g.automatic.retry()
 	check(
 		g.states.Reseal(),
 		"the certificates on disk are still encrypted with an old gossip key, so a restart would lose them",
 	)
 	g.credentials.Reload()
-	return errors.Join(errs...)
+	return errs
 }
 
 // watchCertificates reloads the certificate files of the settings when they change, until ctx ends.
@@ -85,7 +92,7 @@ func (n *Node) reloadSettings() error {
 	}
 	cfg, change, err := n.self.env.Settings.Reload()
 	if err != nil {
-		err = errors.New(redact.URLs(err.Error()))
+		err = redactedError{err}
 	}
 	n.unfinishedWork.badSettings.Store(errorLines(err))
 	if err != nil {
@@ -106,6 +113,12 @@ func (n *Node) reloadSettings() error {
 	}
 	return nil
 }
+
+// redactedError hides the credentials in the URLs of an error's text.
+type redactedError struct{ err error }
+
+func (e redactedError) Error() string { return redact.URLs(e.err.Error()) }
+func (e redactedError) Unwrap() error { return e.err }
 
 // useSettings uses the live settings of cfg, of which those with these keys have changed.
 func (n *Node) useSettings(cfg *config.Config, changed []string) {

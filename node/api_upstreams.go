@@ -87,6 +87,7 @@ func (n *Node) upstreams() []api.Upstream {
 			Verdicts:      verdicts[[2]string{e.Upstream, e.Endpoint}],
 			Addresses:     addresses[[3]string{e.Upstream, e.Endpoint, e.Region}],
 		}
+		endpoint.RuledOutBy, endpoint.Failure = splitReason(e.Reason)
 		if len(endpoint.Addresses) == 0 {
 			endpoint.FailingAddresses = checks.failing(e.Upstream, e.Endpoint)
 		}
@@ -107,6 +108,18 @@ func (n *Node) upstreams() []api.Upstream {
 		}
 	}
 	return all
+}
+
+// splitReason returns the parts of an endpoint's reason, so that clients of the API need not parse it.
+func splitReason(text string) (ruledOutBy, failure string) {
+	reason := healthreason.Parse(text)
+	switch reason.Source {
+	case healthreason.Check:
+		ruledOutBy = api.RuledOutByHealthCheck
+	case healthreason.Breaker:
+		ruledOutBy = api.RuledOutByBreaker
+	}
+	return ruledOutBy, reason.Failure
 }
 
 // stateStandby is the state of a replica: it answers a strict health check with a status or a text that says it is not

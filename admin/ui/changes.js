@@ -62,7 +62,7 @@ function lines(diff) {
 }
 
 // rollBack shows what would change before it restores a version, VERSION@NODE.
-export function rollBack(id) {
+function rollBack(id) {
   const [number] = id.split("@");
   return takeBack("rollback", id, {
     title: `Roll back to version ${number}?`,

@@ -111,7 +111,7 @@ function changeDetails(facts, m) {
     `weight ${m.node.weight}`,
     m.node.zone ? `zone ${m.node.zone}` : "",
     `route table ${m.routes.version} ${short(m.routes.digest)}`,
-    behind ? `${behind.reason.replace(/ since \S+$/, "")}${behind.since ? `, since ${moment(behind.since)}` : ""}` : "",
+    behind ? `${behind.code === "unreachable" ? "unreachable" : behind.reason}${behind.since ? `, since ${moment(behind.since)}` : ""}` : "",
   ];
   put(facts, all.filter(Boolean).join(" · "));
 }

@@ -1,7 +1,7 @@
 // What is wrong, the worst first, and what to do: the incidents of the doctor, in its words and its order.
 
 import { actionButton } from "./actions.js";
-import { rollBack, undo } from "./changes.js";
+import { undo } from "./changes.js";
 import { byID, el, fill, hint, keyed, put } from "./dom.js";
 import { few, lasting, moment, several } from "./format.js";
 import { requestsLink } from "./requests.js";
@@ -103,21 +103,26 @@ function placesOf({ what, nodes, asked }) {
   return nodes.length > 4 && nodes.length === asked ? `at all ${asked} nodes` : `at ${few(nodes)}`;
 }
 
-// remedies returns buttons that do on this page what the suggested command does.
+// remedies returns the buttons that repair a finding, or that show its subject on this page.
 function remedies(f) {
-  const [command] = f.next.split(" # ");
-  const of = /(\S+|'[^']*')$/.exec(command)?.[0].replace(/^'(.*)'$/, "$1");
   if (f.request_id) return [readButton("Trace", () => trace(f.request_id), `request ${f.request_id}`)];
-  if (command.startsWith("meshgw undrain ")) return [actionButton("Undrain", () => undrainNode(of), of)];
-  if (command.startsWith("meshgw routes rollback ")) return [actionButton("Roll back", () => rollBack(of), `to ${of}`)]; // of an older release
-  if (command.startsWith("meshgw routes undo ")) return [actionButton("Undo", () => undo(of), `version ${of}`)];
-  if (/^(curl|meshgw status --upstream) /.test(command)) return [readButton("Show", () => find(of, "upstreams"), of)];
-  const section = sections[command];
+  if (f.code === "drain_forgotten") return f.nodes.map((node) => actionButton("Undrain", () => undrainNode(node), node));
+  if (f.code === "harmful_change" && f.change) return [actionButton("Undo", () => undo(f.change), `version ${f.change}`)];
+  if (f.upstream) return [readButton("Show", () => find(f.upstream, "upstreams"), f.upstream)];
+  const section = Object.keys(codesBySection).find((name) => codesBySection[name].includes(f.code));
   return section ? [readButton("Show", () => find("", section), section)] : [];
 }
 
-// Where this page shows what a command prints.
-const sections = { "meshgw status": "nodes", "meshgw status --drift": "nodes", "meshgw top": "routes", "meshgw top --sort errors": "routes", "meshgw routes history": "changes" };
+// The sections of this page that show more about findings with these codes.
+const codesBySection = {
+  nodes: [
+    "node_behind", "node_busy", "node_disputed", "node_failed", "node_isolated", "node_not_ready", "node_shedding", "node_silent", "node_unsupported",
+    "region_lost", "region_unreachable", "resource_short", "seed_unreached", "other_mesh", "dns_name_servers", "maintenance_partial", "feature_failing",
+  ],
+  upstreams: ["endpoints_unhealthy", "services_failing", "services_slow", "no_failover"],
+  routes: ["requests_failing"],
+  changes: ["edits_overwritten", "not_served"],
+};
 
 function readButton(label, act, about) {
   const button = el("button", { type: "button", "aria-label": `${label} ${about}` }, label);

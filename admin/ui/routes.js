@@ -7,7 +7,7 @@ import { linkTo, onLink, permalink } from "./links.js";
 import { hasTLS } from "./listeners.js";
 import { past } from "./past.js";
 import { requestsLink } from "./requests.js";
-import { ruleOf } from "./rules.js";
+import { partsOfRule, ruleOf } from "./rules.js";
 import { isExactly, matches, onSearch, rowsOf, showRest } from "./search.js";
 import { readable, settingsOf } from "./settings.js";
 import { isSuspect, notable, Order } from "./sorting.js";
@@ -84,7 +84,7 @@ function change(row, item) {
   const rule = rules.get(name);
   expander.head(cells[0], item, name || "(no route)", () => (name ? [permalink("route", name), requestsLink({ route: name }, `route ${name}`)] : [requestsLink({ error: "no_route" }, "no route")]));
   const text = rule?.text ?? withoutRule(name);
-  fill(cells[1], text, () => withLinks(text, rule?.route));
+  fill(cells[1], text, () => (rule ? withLinks(rule.route) : [text]));
   const marks = rule ? marksOf(rule.route) : [];
   fill(cells[2], JSON.stringify(marks), () => marks.map(([word, title]) => el("span", { class: "pill", title }, word)));
   put(cells[3], now ? rate(now.rps) : incomplete ? "few" : "0");
@@ -102,16 +102,9 @@ function withoutRule(name) {
   return hasTable ? "deleted" : "";
 }
 
-// withLinks turns the names of upstreams after the arrow of a rule into links.
-function withLinks(text, route) {
-  const upstreams = [route?.upstream, ...(route?.split ?? []).map((s) => s.upstream)].filter(Boolean);
-  if (upstreams.length === 0) return [text];
-  const at = text.lastIndexOf("→ ") + 2;
-  const links = text.slice(at).split(/(, )/).flatMap((target) => {
-    const name = upstreams.find((u) => target === u || target.startsWith(`${u} `));
-    return name ? [linkTo("upstream", name), target.slice(name.length)] : [target];
-  });
-  return [text.slice(0, at), ...links];
+// withLinks returns the rule of a route, with links to its upstreams.
+function withLinks(route) {
+  return partsOfRule(route).map((part) => (part.upstream ? linkTo("upstream", part.upstream) : readable(part)));
 }
 
 // marksOf returns what protects a route, each as a word and an explanation.

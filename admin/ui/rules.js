@@ -3,7 +3,10 @@
 import { percent, several } from "./format.js";
 
 // ruleOf says which requests a route takes and what happens to them.
-export const ruleOf = (route) => `${requestsOf(route)} → ${targetOf(route)}${route.tls === "passthrough" ? " (TLS passthrough)" : ""}`;
+export const ruleOf = (route) => partsOfRule(route).map((part) => part.upstream ?? part).join("");
+
+// partsOfRule returns the texts of ruleOf. The name of an upstream is a part of its own, { upstream }.
+export const partsOfRule = (route) => [`${requestsOf(route)} → `, ...targetOf(route), route.tls === "passthrough" ? " (TLS passthrough)" : ""];
 
 function requestsOf({ hosts, match, listeners }) {
   const conditions = (match ?? []).map(conditionOf);
@@ -18,12 +21,16 @@ function conditionOf(m) {
   return [(m.methods ?? []).join(", "), path, fields.length > 0 ? `with ${fields.join(", ")}` : "", clients].filter(Boolean).join(" ") || "all paths";
 }
 
-function targetOf({ upstream, split, redirect, respond, files, gather, rate_limits: rateLimits }) {
-  if (upstream) return upstream;
-  if (split) {
-    const whole = split.reduce((sum, s) => sum + (s.weight ?? 0), 0);
-    return split.map((s) => `${s.upstream} ${percent((s.weight ?? 0) / (whole || 1))}`).join(", ");
-  }
+function targetOf(route) {
+  const { upstream, split } = route;
+  if (upstream) return [{ upstream }];
+  if (!split) return [actionOf(route)];
+  const whole = split.reduce((sum, s) => sum + (s.weight ?? 0), 0);
+  const nameOf = (s) => (s.upstream ? { upstream: s.upstream } : actionOf(s));
+  return split.flatMap((s, i) => [i > 0 ? ", " : "", nameOf(s), ` ${percent((s.weight ?? 0) / (whole || 1))}`]);
+}
+
+function actionOf({ redirect, respond, files, gather, rate_limits: rateLimits }) {
   if (redirect) return `redirect ${redirect.status ?? 302}`;
   if (files) return `files in ${files.dir}`;
   if (respond) return `response ${respond.status}`;

@@ -138,13 +138,11 @@ const wordOf = (e) => (e.weight === 0 ? drainWord(e) : isResting(e) || isStandby
 
 // causeOf says why an endpoint is unhealthy, as the doctor does: without the node that has
 // found it, since all are listed.
-function causeOf({ state, reason = "" }) {
-  const [, how, why] = /^(health check fails|breaker open) at [^:]+(?:: (.*))?$/s.exec(reason) ?? [];
-  if (how === "health check fails") return why ?? how;
-  if (!how && state === "unhealthy") return reason || "its health check fails"; // the state is shown already
-  const about = how ? why : reason;
-  const word = how || state === "open" || state === "half_open" ? "its circuit breaker is open" : state;
-  return about ? `${word} (${about})` : word;
+function causeOf({ state, ruled_out_by: ruledOutBy, failure }) {
+  const isBreaker = ruledOutBy === "breaker";
+  if (ruledOutBy === "health_check" || (!isBreaker && state === "unhealthy")) return failure || "its health check fails"; // the state is shown already
+  const word = isBreaker || state === "open" || state === "half_open" ? "its circuit breaker is open" : state;
+  return failure ? `${word} (${failure})` : word;
 }
 
 function reasonOf(e) {

@@ -124,9 +124,16 @@ func printIncidents(w io.Writer, incidents []api.Incident, showsAll bool, flags 
 
 // isPartOf reports whether one of the incidents has a note as its first line or among its parts.
 func isPartOf(incidents []api.Incident, note api.Finding) bool {
-	saysNote := func(f api.Finding) bool { return strings.HasPrefix(f.What, note.What) }
+	if note.Upstream == "" && note.Requests == "" {
+		return false // only notes about an upstream or about requests show the effect of an incident
+	}
+	// The texts can differ, because the first line of an incident also has its rate of failures.
+	isNote := func(f api.Finding) bool {
+		hasSameSubject := f.Upstream == note.Upstream && f.Region == note.Region && f.Requests == note.Requests
+		return f.Code == note.Code && hasSameSubject
+	}
 	return slices.ContainsFunc(incidents, func(incident api.Incident) bool {
-		return saysNote(incident.Finding) || slices.ContainsFunc(incident.Parts, saysNote)
+		return isNote(incident.Finding) || slices.ContainsFunc(incident.Parts, isNote)
 	})
 }
 

@@ -80,7 +80,7 @@ func TestCommandsOfFindingsAskTheSameNode(t *testing.T) {
 func TestTheDoctorPrintsIncidentsFirstAndEachFindingOnce(t *testing.T) {
 	var parts []api.Finding
 	for _, name := range []string{"a", "b", "c", "d"} {
-		parts = append(parts, api.Finding{What: "service " + name, Next: "meshgw status"})
+		parts = append(parts, api.Finding{Code: "upstream_slow", Upstream: name, What: "service " + name, Next: "meshgw status"})
 	}
 	d := api.Diagnosis{
 		Checks:    []api.Check{{Name: api.CheckErrors, Findings: parts[:2], Notes: parts[2:]}},
@@ -97,6 +97,24 @@ func TestTheDoctorPrintsIncidentsFirstAndEachFindingOnce(t *testing.T) {
 		isFirst := strings.HasPrefix(lines[0], "HARMING") && strings.HasSuffix(lines[1], "- the cause")
 		if !isFirst || strings.Count(out.String(), "service ") != want {
 			t.Errorf("%s: want the cause first, and %d parts, in\n%s", flag, want, out.String())
+		}
+	}
+}
+
+func TestANoteBelongsToAnIncidentByItsCodeAndSubject(t *testing.T) {
+	lead := api.Finding{Code: "upstream_slow", Upstream: "shop", What: "shop is slow; 4 requests/s fail"}
+	incidents := []api.Incident{{Finding: lead}, {Finding: api.Finding{Code: "certificate_expiring"}}}
+	for name, test := range map[string]struct {
+		note api.Finding
+		want bool
+	}{
+		"other words":      {api.Finding{Code: "upstream_slow", Upstream: "shop", What: "shop takes long"}, true},
+		"another upstream": {api.Finding{Code: "upstream_slow", Upstream: "sho", What: "sho"}, false},
+		"another code":     {api.Finding{Code: "few_errors", Upstream: "shop", What: "shop"}, false},
+		"no subject":       {api.Finding{Code: "certificate_expiring"}, false},
+	} {
+		if got := isPartOf(incidents, test.note); got != test.want {
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/cli"
+	"github.com/meshgw/meshgw/internal/oldernodes"
 )
 
 func statusCommand() *cobra.Command {
@@ -194,7 +195,7 @@ func printDrift(w io.Writer, d api.Drift) {
 	for _, n := range d.Nodes {
 		since := n.Since.Local().Format(time.DateTime)
 		printf(w, "%s\t%d\t%s\t%d\t%s\t%s\n",
-			n.Name, n.RoutesVersion, short(n.RoutesDigest), n.VersionsBehind, since, localTimes(n.Reason))
+			n.Name, n.RoutesVersion, short(n.RoutesDigest), n.VersionsBehind, since, driftReason(n))
 	}
 }
 
@@ -206,13 +207,12 @@ func stateText(state string) string {
 	return state
 }
 
-// localTimes shows a time at the end of a reason as in the other columns.
-func localTimes(reason string) string {
-	last := strings.LastIndexByte(reason, ' ') + 1
-	if at, err := time.Parse(time.RFC3339, reason[last:]); err == nil {
-		return reason[:last] + at.Local().Format(time.DateTime)
+// driftReason says why a node is behind, with the time in the user's time zone.
+func driftReason(n api.DriftNode) string {
+	if since := oldernodes.UnreachableSince(n); !since.IsZero() {
+		return "unreachable since " + since.Local().Format(time.DateTime)
 	}
-	return reason
+	return n.Reason
 }
 
 func listenersText(l api.Listen) string {

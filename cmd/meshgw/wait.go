@@ -176,7 +176,7 @@ func lateError(w api.Wait, version uint64, s api.Status) error {
 	}
 	gone := ""
 	for _, l := range w.Late {
-		reason := orDash(localTimes(l.Reason))
+		reason := orDash(driftReason(l))
 		lines = append(lines, fmt.Sprintf("late: %s serves version %d: %s", l.Name, l.RoutesVersion, reason))
 		if failed[l.Name] {
 			gone = l.Name

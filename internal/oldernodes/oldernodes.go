@@ -1,4 +1,4 @@
-// Package oldernodes recovers facts from the messages of nodes that send no codes, which are those of 0.7.0 and earlier.
+// Package oldernodes recovers facts from the messages of older nodes, which do not send these facts as codes.
 // Released messages cannot change, so searching them is safe here. Other code passes facts, and must not search a message.
 // Package api imports nothing from the project, so it has its own file oldernodes.go for the errors of admin calls.
 package oldernodes
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/meshgw/meshgw/api"
 )
@@ -64,6 +65,17 @@ func driftCode(reason string) string {
 	return api.DriftNotServed
 }
 
+// UnreachableSince returns when a node that is behind became unreachable, or zero if it is reachable. Nodes of 0.8.0 and
+// earlier send that time only in the reason.
+func UnreachableSince(lag api.DriftNode) time.Time {
+	text, isUnreachable := strings.CutPrefix(lag.Reason, "unreachable since ")
+	if !lag.UnreachableSince.IsZero() || !isUnreachable {
+		return lag.UnreachableSince
+	}
+	since, _ := time.Parse(time.RFC3339, text) // zero if the text is malformed
+	return since
+}
+
 // BlamedChange returns the change that a finding blames, as in 12@eu-1, or an empty string if it blames none.
 func BlamedChange(f api.Finding) string {
 	rest, blames := strings.CutPrefix(f.What, "since version ")
@@ -74,6 +86,9 @@ func BlamedChange(f api.Finding) string {
 	return change
 }
 
+// BlamesFirstVersion reports whether an older node blames the first version of the route table, which cannot be undone.
+func BlamesFirstVersion(undo string) bool { return undo == "meshgw routes history" }
+
 // RememberedErrors splits a finding about failed requests, as an older node remembers it.
 func RememberedErrors(what string) (subject, upstream string, requests float64) {
 	subject, _, _ = strings.Cut(what, ": ")
@@ -81,6 +96,26 @@ func RememberedErrors(what string) (subject, upstream string, requests float64) 
 	count, _, _ := strings.Cut(subject, " ")
 	requests, _ = strconv.ParseFloat(count, 64) // zero if the text is malformed
 	return subject, upstream, requests
+}
+
+// RelayedFailureCode returns the api.Unanswered.Code for the error of a call that a node of 0.8.0 or earlier has relayed.
+func RelayedFailureCode(failure string) string {
+	switch {
+	case strings.HasSuffix(failure, "deadline exceeded"), strings.HasSuffix(failure, "i/o timeout"):
+		return api.UnansweredTimeout
+	case strings.Contains(failure, "certificate has expired"), strings.HasSuffix(failure, "expired certificate"):
+		return api.UnansweredCertificateExpired
+	}
+	return ""
+}
+
+// RepeatsBadSettings reports whether an error of a node's last reload only repeats one of the mistakes in its settings.
+// Nodes of 0.8.0 and earlier report a broken keyring in both lists.
+func RepeatsBadSettings(reloadError string, badSettings []string) bool {
+	return slices.ContainsFunc(badSettings, func(bad string) bool {
+		_, cause, _ := strings.Cut(bad, ": ")
+		return cause != "" && strings.HasSuffix(reloadError, cause)
+	})
 }
 
 // LacksService reports whether a node did not answer a call because its release does not have the service.

@@ -70,7 +70,10 @@ func Decode[T any](results []Result) (answers []Answer[T], unanswered []api.Unan
 			r.Err = json.Unmarshal(r.Data, &a.Value)
 		}
 		if r.Err != nil {
-			unanswered = append(unanswered, api.Unanswered{Node: r.Node, Reason: r.Err.Error()})
+			unanswered = append(
+				unanswered,
+				api.Unanswered{Node: r.Node, Reason: r.Err.Error(), Code: failureCode(r.Err)},
+			)
 			continue
 		}
 		answers = append(answers, a)

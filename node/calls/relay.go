@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/oldernodes"
 )
 
 // In a large mesh a node does not call all others itself: that takes longer than Timeout. It calls one of every
@@ -45,6 +47,8 @@ type relayedResult struct {
 	Data []byte `json:",omitempty"`
 	Err  string `json:",omitempty"`
 	Late bool   `json:",omitempty"` // Err is that of the timeout
+	// Code is the failureCode of Err. It is nil if the relay runs 0.8.0 or an earlier release.
+	Code *string `json:",omitempty"`
 	// Sent and Received are counted backwards from the time at which the relay answered the caller.
 	Sent, Received time.Duration
 }
@@ -159,8 +163,10 @@ func throughRelay(
 		switch {
 		case r.Late:
 			results[i].Err = context.DeadlineExceeded
+		case r.Code != nil:
+			results[i].Err = relayedError{text: r.Err, code: *r.Code}
 		case r.Err != "":
-			results[i].Err = errors.New(r.Err)
+			results[i].Err = relayedError{text: r.Err, code: oldernodes.RelayedFailureCode(r.Err)}
 		}
 	}
 	return results, nil
@@ -184,6 +190,7 @@ func ServeRelay(question []byte, now func() time.Time, call Call) ([]byte, error
 		relayed[i] = relayedResult{Data: r.Data, Sent: answered.Sub(r.Sent), Received: answered.Sub(r.Received)}
 		if r.Err != nil {
 			relayed[i].Err = r.Err.Error()
+			relayed[i].Code = new(failureCode(r.Err))
 			relayed[i].Late = errors.Is(r.Err, context.DeadlineExceeded)
 		}
 	}

@@ -105,7 +105,7 @@ func (d *draft) checkKeyrings() {
 		}
 	case g.KeyringFile != "":
 		if err := checkKeyring(g.KeyringFile); err != nil {
-			d.refuse(d.place("keyring"), "%w", err)
+			d.refuse(d.place("keyring"), "%w", keyring.FileError{Err: err})
 		}
 	}
 }

@@ -105,6 +105,7 @@ func (d *Watch) Update(now time.Time, tables []ServedTable) {
 			Since:          now,
 		}
 		lag.Code, lag.Reason = d.reason(h)
+		lag.UnreachableSince = d.unreachable[h.Name].UTC()
 		if i := slices.IndexFunc(d.drift.Nodes, func(o api.DriftNode) bool { return o.Name == h.Name }); i >= 0 {
 			lag.Since = d.drift.Nodes[i].Since
 		}

@@ -34,6 +34,9 @@ func TestDriftNamesWhoLagsBehindTheNewestAndSinceWhen(t *testing.T) {
 	if b.Name != "b" || b.VersionsBehind != 3 || !b.Since.Equal(start) || b.Reason != "not received yet" {
 		t.Errorf("b: %+v", b)
 	}
+	if want := time.Unix(1000, 0); !c.UnreachableSince.Equal(want) {
+		t.Errorf("got a node that is unreachable since %v, want %v", c.UnreachableSince, want)
+	}
 	if c.Name != "c" || c.VersionsBehind != 2 || c.Reason != "unreachable since 1970-01-01T00:16:40Z" {
 		t.Errorf("c: %+v", c)
 	}

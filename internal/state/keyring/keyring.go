@@ -14,6 +14,18 @@ import (
 // ErrEmpty is returned for a file without keys, with which gossip would be unencrypted.
 var ErrEmpty = errors.New("it holds no key, so gossip would be unencrypted; create one with meshgw keygen")
 
+// FileError marks an error as being about the node's own keyring file. It adds nothing to the text.
+type FileError struct{ Err error }
+
+func (e FileError) Error() string { return e.Err.Error() }
+func (e FileError) Unwrap() error { return e.Err }
+
+// IsFileError reports whether err is or wraps a FileError.
+func IsFileError(err error) bool {
+	_, ok := errors.AsType[FileError](err)
+	return ok
+}
+
 var errForm = errors.New("want a JSON array of base64 keys, as meshgw keygen --keyring FILE writes it")
 
 // Parse returns the keys of a file, at least one. Errors never contain any part of the

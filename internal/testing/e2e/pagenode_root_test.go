@@ -45,6 +45,7 @@ func (n *pageNode) Status() api.Status {
 			endpoint := api.Endpoint{URL: fmt.Sprintf("http://10.0.%d.%d:8080%s", i%256, e, n.name), Region: n.name, Weight: 100, State: "closed", Healthy: true}
 			if i%100 == 0 && e == 0 {
 				endpoint.State, endpoint.Healthy, endpoint.Reason = "open", false, n.name
+				endpoint.Failure = n.name
 				endpoint.Verdicts = []api.Verdict{{Node: n.name, Check: "down", Breaker: "open", Reason: n.name}}
 			}
 			u.Endpoints = append(u.Endpoints, endpoint)
@@ -123,7 +124,7 @@ func (n *pageNode) Doctor(context.Context) api.Diagnosis {
 	for _, name := range []string{api.CheckRoutes, api.CheckUpstreams, api.CheckMembers, api.CheckLoad, api.CheckErrors, api.CheckCertificates, api.CheckTraffic} {
 		c := api.Check{Name: name, OK: name != api.CheckErrors, Summary: n.name, Findings: []api.Finding{}, Notes: []api.Finding{}}
 		if !c.OK {
-			c.Findings = []api.Finding{{What: "3 requests: " + n.name, Nodes: []string{n.name}, RequestID: n.name, Requests: api.RequestFilter{Route: n.name}.Query().Encode(), Next: "meshgw status --upstream upstream-0100" + n.name}}
+			c.Findings = []api.Finding{{What: "3 requests: " + n.name, Nodes: []string{n.name}, RequestID: n.name, Requests: api.RequestFilter{Route: n.name}.Query().Encode(), Upstream: "upstream-0100" + n.name, Next: "meshgw status --upstream upstream-0100" + n.name}}
 			d.Incidents = []api.Incident{{Finding: c.Findings[0], State: api.IncidentHarming, Parts: c.Findings}}
 		}
 		d.Checks = append(d.Checks, c)

@@ -101,3 +101,17 @@ func TestANodeTakesNewSettingsWhileItRuns(t *testing.T) {
 		t.Error("a request was logged while the access log was off")
 	}
 }
+
+func TestTheDoctorReportsABrokenKeyringOnce(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	keyring := w.save("own-keyring.json", []byte(`["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="]`))
+	a := w.start("a", "--config", w.save("mine.yaml", []byte("log: {access: off}\n")), "--keyring", keyring)
+	w.save("own-keyring.json", []byte(`["short", "shorter"]`))
+	w.reload(a, "log: {access: off}\n", 1, "would not start again", "keyring not reloaded")
+
+	out, _ := w.try("meshgw", "doctor", "--admin", a.listen.Admin)
+	if !strings.Contains(out, "would fail to restart") || strings.Contains(out, "could not reload a file") {
+		t.Errorf("want the keyring only among the mistakes in the settings, got:\n%s", out)
+	}
+}
