@@ -84,7 +84,7 @@ The output then lists the nodes that still send requests or do not respond.`,
 }
 
 const unknownWeightWarning = "warning: the history does not have the endpoint's previous weight in upstream %s, " +
-	"so it gets the default weight.\nTo set another weight: meshgw endpoint undrain %s --weight N\n"
+	"so it gets the default weight.\nTo set one weight in all upstreams: meshgw endpoint undrain %s --weight N\n"
 
 func endpointUndrainCommand() *cobra.Command {
 	cmd := &cobra.Command{
