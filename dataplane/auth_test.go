@@ -467,6 +467,13 @@ func admitted(tb testing.TB, creds *credentials) map[string]func() func() {
 		all[name] = func() func() {
 			return steadyWith(tb, dataplane.Config{Credentials: creds}, func(addr string) *routetable.Spec { return behind(addr, c.way) }, c.fields)
 		}
+		all[name+"_of_several"] = func() func() {
+			others := []routetable.Auth{{APIKey: &routetable.APIKey{Header: "x-key", Query: "key"}}, jwt("keys")}
+			spec := func(addr string) *routetable.Spec {
+				return behind(addr, append([]routetable.Auth{c.way}, others...)...)
+			}
+			return steadyWith(tb, dataplane.Config{Credentials: creds}, spec, c.fields)
+		}
 	}
 	return all
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -38,8 +39,9 @@ func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.
 	if u == nil || u.Protocol == routetable.TCP {
 		return nil
 	}
-	// Set this even if the request was rejected before its authentication.
-	from.AuthHeaders = from.Rule.Auth.CopiedHeaders
+	if !from.Authenticated { // the request was rejected by its authentication or earlier, so no credential is verified
+		from.AuthHeaders = slices.Concat(from.Rule.Auth.CopiedHeaders, credentials.Headers(from.Rule.Rule))
+	}
 	fields, _ := p.server.inheritedFields(from)
 	fields = slices.DeleteFunc(fields, func(f message.Field) bool { return isWithheld(from.Rule, &f) })
 	sub := p.server.derive(from, stageIdentified, fields)

@@ -39,22 +39,28 @@ type Authentication struct {
 // cheaper checks of admit, and before limits, which may count by tenant. From then on the client's
 // values of copy_headers are ignored, even if no auth service was asked.
 func (an *Authentication) authenticate(x *exchange.Exchange, access *Access) bool {
-	accepted := an.checkMethods(x, access)
+	admitting, accepted := an.checkMethods(x, access)
 	x.AuthHeaders = x.Rule.Auth.CopiedHeaders
+	x.Authenticated = accepted && !x.Preflight
+	if x.Authenticated && len(x.Rule.Auth.Methods) > 1 && !x.Rule.Auth.NeedsAll {
+		access.removeUnverified(x, admitting)
+	}
 	if accepted && (x.APIKey.Expired || x.Tenant == nil || !x.Tenant.IsStored()) {
 		x.APIKey = credentials.KeyLabel{} // another method has identified the client
 	}
 	return accepted
 }
 
-func (an *Authentication) checkMethods(x *exchange.Exchange, access *Access) bool {
+// checkMethods reports whether the rule's methods accept a request. admitting is the position of the method that has
+// accepted it, if one was needed.
+func (an *Authentication) checkMethods(x *exchange.Exchange, access *Access) (admitting int, accepted bool) {
 	a := x.Rule.Auth
 	if x.Preflight {
-		return true // browsers never send credentials with them (Fetch, section 4.8)
+		return 0, true // browsers never send credentials with them (Fetch, section 4.8)
 	}
 	if len(a.Methods) == 0 {
 		an.tenantFromCert(x)
-		return true
+		return 0, true
 	}
 	needsOneTenant := a.NeedsAll && x.Rule.Spec.HasTenantClaim()
 	if needsOneTenant {
@@ -74,16 +80,16 @@ func (an *Authentication) checkMethods(x *exchange.Exchange, access *Access) boo
 		}
 		switch {
 		case r == nil && (!a.NeedsAll || i == len(a.Methods)-1):
-			return true
+			return i, true
 		case r != nil && a.NeedsAll:
 			x.Result.Problem = &r.Error
-			return false
+			return 0, false
 		case r != nil && (why == nil || r.outranks(why, x)):
 			why = r
 		}
 	}
 	x.Result.Problem = &why.Error
-	return false
+	return 0, false
 }
 
 // withoutRepeated removes the headers of the latest method that an earlier method has already set. The first earlier

@@ -135,7 +135,10 @@ type Decision struct {
 	Claims          Claims                 // verified by authentication; nil if no method has supplied claims
 	// User is the authenticated user, for the access log. The request may still be denied.
 	User []byte
-	// AuthHeaders names the headers that Header reads from AuthUpstreamFields, and not from the client.
+	// Authenticated is true once the route's methods have accepted the request, and its unverified credentials are removed.
+	Authenticated bool
+	// AuthHeaders names the headers that Header reads from AuthUpstreamFields, and not from the client. It includes the
+	// headers with unverified credentials, which therefore have no value.
 	AuthHeaders        []string
 	AuthUpstreamFields []message.Field // headers for the upstream from the auth service
 	// AuthClientFields are the headers that authentication adds to the response. A Set-Cookie among them makes the

@@ -31,7 +31,7 @@ func (x *Exchange) FieldsFor(name string) []message.Field {
 	return x.Fields
 }
 
-// IsReplacedByAuth reports whether an auth service replaces the client's header called name.
+// IsReplacedByAuth reports whether authentication replaces or removes the client's header called name.
 func (x *Exchange) IsReplacedByAuth(name []byte) bool {
 	return slices.ContainsFunc(x.AuthHeaders, func(replaced string) bool {
 		return message.SharesVariable(name, replaced)

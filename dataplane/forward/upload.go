@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/internal/credentials"
 )
 
 // isBodyTooLarge reports whether the body is larger than the rule allows. piece is the last part
@@ -115,9 +116,12 @@ func (fw *Forwarder) checkPiece(
 		if trailers, err = x.Downstream.Trailers(nil); err != nil {
 			return nil, errors.Join(errReadBody, err)
 		}
-		// Some servers merge trailers into the headers, where they would pass for values that the gateway has set.
+		// Some servers merge trailers into the headers, where they would pass for values that the gateway has set
+		// or verified.
 		trailers = slices.DeleteFunc(trailers, func(f message.Field) bool {
-			return live.IsWithheld(x.Rule.RequestHeaders, &f) || x.IsReplacedByAuth(f.Name)
+			return live.IsWithheld(x.Rule.RequestHeaders, &f) ||
+				x.IsReplacedByAuth(f.Name) ||
+				credentials.IsHeader(x.Rule.Rule, f.Name)
 		})
 		err = io.EOF
 	}

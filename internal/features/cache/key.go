@@ -169,7 +169,7 @@ func isVerified(x *exchange.Exchange, s separator) bool {
 	return len(x.Rule.Spec.Auth) > 0 &&
 		(s.kind == "tenant" ||
 			s.kind == "claim" ||
-			(s.kind == "header" && slices.Contains(x.AuthHeaders, s.name)))
+			(s.kind == "header" && slices.Contains(x.Rule.Auth.CopiedHeaders, s.name)))
 }
 
 // appendValue appends nothing if the request lacks the value.
