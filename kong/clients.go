@@ -192,12 +192,15 @@ func (i *importer) admits(a *action, c *consumer) bool {
 			continue
 		}
 		about := "consumer/" + c.title()
-		if i.usesPlans {
-			about = p.scope.owner() // one consumer is checked for all members of a group
+		if i.usesPlans || p.scope.consumer == nil {
+			about = p.scope.owner() // one note is enough for all members of a group
 		}
 		switch name {
 		case "rate-limiting", "rate-limiting-advanced":
-			i.noteLostLimit(a, c, p)
+			if err := i.convertOwnLimit(a, c, p); err != nil {
+				i.note(about, "gets 403 at %s: its %s is not imported: %v", a.object, name, err)
+				return false
+			}
 		case "request-transformer", "response-transformer", "cors", "request-size-limiting":
 			i.note(about, "its own %s for %s is not imported: the settings for all clients apply", name, a.object)
 		default:
@@ -211,15 +214,18 @@ func (i *importer) admits(a *action, c *consumer) bool {
 	return true
 }
 
-// noteLostLimit reports a limit of a consumer or its group, unless a plan or the tenant has that limit.
-func (i *importer) noteLostLimit(a *action, c *consumer, p *plugin) {
-	const lost = "its own %s for %s is not imported: "
-	switch about := "consumer/" + c.title(); {
+// convertOwnLimit returns an error unless a plan or the tenant can have the limit of a consumer or its group. The
+// route's own limit is no substitute, because it may allow more.
+func (i *importer) convertOwnLimit(a *action, c *consumer, p *plugin) error {
+	switch {
 	case a.keyClaim != "":
-		i.note(about, lost+"limits of a tenant apply to all routes", p.Name, a.object)
-	case !i.usesPlans && i.tenantLimits[c] != p:
-		i.note(about, lost+"import with --tenants FILE to keep it", p.Name, a.object)
+		return errors.New("a consumer with a JWT cannot have a limit of its own")
+	case i.tenantLimits[c] == p, i.limitings[p] != nil:
+		return nil
+	case !i.usesPlans:
+		return errors.New("import with --tenants FILE to keep it")
 	}
+	return i.apply(a, p)
 }
 
 // reserveNames gives each consumer its own name if that is valid, so that no converted name can take it. A username
@@ -333,7 +339,8 @@ func (i *importer) tenantLimit(t *routetable.Tenant, c *consumer) {
 		return
 	}
 	if len(l.windows) > 1 {
-		i.note("tenant/"+t.Name, "only the rate with the shortest window is imported: a tenant can have one")
+		i.note("tenant/"+t.Name, "rate-limiting is not imported: it has several rates, but a tenant can have only one")
+		return
 	}
 	t.Limits = &routetable.TenantLimits{Rate: l.windows[0].rate(), Burst: l.windows[0].burst()}
 	i.tenantLimits[c] = p

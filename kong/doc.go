@@ -2,12 +2,13 @@
 // Kong's DB-less mode and of decK.
 //
 // Everything in a file is either converted or reported in a Note. The result must never admit a client
-// that Kong rejects. If the converter cannot be sure of that, the route fails closed: it responds with
-// 503, and a note gives the reason.
+// that Kong rejects, or drop a limit. If the converter cannot be sure of that, the route fails closed: it
+// responds with 503, or with 403 to the consumers concerned, and a note gives the reason.
 //
 // An import has these steps:
 //
-//  1. read.go decodes the file, and resolve.go links its objects.
+//  1. read.go decodes the file, and resolve.go links its objects. overrides.go finds the limits that
+//     consumer groups put in place of another limit.
 //  2. action.go determines what each Kong route does with a request, from its service (service.go,
 //     balance.go) and its plugins (plugin.go and the files that it calls). For stored tenants, plans.go and
 //     planrates.go then group the consumers by their routes and rates.

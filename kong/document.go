@@ -40,6 +40,8 @@ type info struct {
 	// With LookupTags, objects may be referred to by name without being in the file.
 	LookupTags map[string]yaml.Node `yaml:"default_lookup_tags"`
 	SelectTags []string             `yaml:"select_tags"`
+	// HasOverrides says that the limits in consumer groups are overrides. See overrides.go.
+	HasOverrides bool `yaml:"consumer_group_policy_overrides"`
 }
 
 // common has fields of all objects that have no effect on requests.
@@ -175,6 +177,8 @@ type consumerGroup struct {
 	Consumers []reference   `yaml:"consumers"`
 	Plugins   []*plugin     `yaml:"plugins"`
 	Rest      unknownFields `yaml:",inline"`
+
+	override *plugin // the limit for the plugins that enforce this group, or nil
 }
 
 type membership struct {
@@ -218,6 +222,9 @@ type plugin struct {
 
 	scope     scope
 	duplicate bool // another plugin has the same name and scope; Kong rejects such a file
+
+	enforced []*consumerGroup // the groups whose overrides replace this plugin's limit, in the order of its list
+	override *plugin          // the override that replaces the limit, if this is the variant of a plugin for one group
 }
 
 // reference refers to another object by ID or name. In the file it is a string or a

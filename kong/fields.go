@@ -95,24 +95,64 @@ func pluginAdvice() advice {
 	}
 }
 
-// describeUnknown adds notes for the remaining fields that have advice. It returns a description of
-// all other fields, because their effect is unknown.
-func (r *report) describeUnknown(object string, fields unknownFields, known advice) (descriptions []string) {
+// unknownField is a field whose effect is unknown.
+type unknownField struct {
+	key  string // as in the file
+	text string // for a note
+}
+
+// listUnknown adds notes for the remaining fields that have advice. It returns all other fields, except for those that
+// have Kong's default value.
+func (r *report) listUnknown(object string, fields unknownFields, known advice) (unknown []unknownField) {
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		value := fields[key]
 		text, harmless := known[key]
 		field, isElsewhere := strings.CutPrefix(key, notInFile)
 		switch {
-		case isEmpty(&value), harmless && text == "":
+		case isDefault(key, &value), harmless && text == "":
 		case harmless:
 			r.note(object, "%s is not imported: %s", key, text)
 		case isElsewhere:
-			descriptions = append(descriptions, "the value of "+field+" is not in the file")
+			unknown = append(unknown, unknownField{field, "the value of " + field + " is not in the file"})
 		default:
-			descriptions = append(descriptions, field+" is not imported")
+			unknown = append(unknown, unknownField{field, field + " is not imported"})
 		}
 	}
+	return unknown
+}
+
+// describeUnknown is like listUnknown, but returns only the texts.
+func (r *report) describeUnknown(object string, fields unknownFields, known advice) (descriptions []string) {
+	for _, field := range r.listUnknown(object, fields, known) {
+		descriptions = append(descriptions, field.text)
+	}
 	return descriptions
+}
+
+// isDefault reports whether a field that is not converted has Kong's default value, and so has no effect. A full dump
+// lists such fields, and a dump with --skip-defaults leaves them out.
+func isDefault(key string, value *yaml.Node) bool {
+	if isEmpty(value) {
+		return true
+	}
+	switch key {
+	case "failover", "private_network":
+		var isOn flag
+		return value.Decode(&isOn) == nil && !bool(isOn)
+	case "principals": // its other settings apply only if it is enabled
+		var feature struct {
+			Enabled flag
+			Rest    unknownFields `yaml:",inline"`
+		}
+		err := value.Decode(&feature)
+		_, isElsewhere := feature.Rest[notInFile+"enabled"]
+		return err == nil && !bool(feature.Enabled) && !isElsewhere
+	case "tls_sans":
+		var lists unknownFields
+		isSet := func(list yaml.Node) bool { return !isEmpty(&list) }
+		return value.Decode(&lists) == nil && !slices.ContainsFunc(slices.Collect(maps.Values(lists)), isSet)
+	}
+	return false
 }
 
 // isEmpty reports whether a value is missing, null or an empty collection.

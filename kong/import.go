@@ -36,6 +36,7 @@ func ImportWith(doc []byte, o Options) (*routetable.Spec, []Note, error) {
 	i.usesQueryKeys = o.QueryKeys
 	i.findUnknown()
 	i.checkUnresolved()
+	i.noteUnusedOverrides()
 	i.consumers()
 	if len(i.keyHolders) == 0 {
 		i.usesPlans = false // there would be no plan to carry the limits of the routes
@@ -91,7 +92,7 @@ type importer struct {
 	usesQueryKeys bool // see Options.QueryKeys
 
 	usesPlans bool                  // see Options.Plans
-	limitings map[*plugin]*limiting // the rate limiting plugins of routes with plans; nil if a plugin is invalid
+	limitings map[*plugin]*limiting // the converted rate limiting plugins of routes with plans
 
 	closeAllReasons []string              // reasons to close all routes
 	keyHolders      []*consumer           // consumers with at least one API key
@@ -134,13 +135,13 @@ func newImporter(d *document) *importer {
 // findUnknown reports unknown keys at the top of the file. A key that looks like a misspelt
 // list of guarding objects closes all routes: Kong would not load such a file.
 func (i *importer) findUnknown() {
-	for _, why := range i.describeUnknown("file", i.doc.Rest, fileAdvice()) {
-		field, _, _ := strings.Cut(why, " ")
-		if meant := routetable.DidYouMean(field, lists()); meant != "" {
-			i.closeAllReasons = append(i.closeAllReasons, "at the top of the file "+why+meant)
+	for _, field := range i.listUnknown("file", i.doc.Rest, fileAdvice()) {
+		_, isList := lists()[field.key] // the list is a template
+		if meant := routetable.DidYouMean(field.key, lists()); meant != "" || isList {
+			i.closeAllReasons = append(i.closeAllReasons, "at the top of the file "+field.text+meant)
 			continue
 		}
-		i.note("file", "%s", why)
+		i.note("file", "%s", field.text)
 	}
 }
 

@@ -108,6 +108,10 @@ func (i *importer) readLimiting(a *action, p *plugin) (*limiting, error) {
 	if err := i.read(p, &c); err != nil {
 		return nil, err
 	}
+	needed := []string{"second", "minute", "hour", "day", "month", "year", "limit_by", "header_name"}
+	if err := i.rejectMissing(c.Rest, needed...); err != nil {
+		return nil, err
+	}
 	i.noteUnknown(a, p, c.Rest, redisAdvice())
 	l := &limiting{by: cmp.Or(c.LimitBy, "consumer"), header: c.HeaderName, hidden: c.Hidden}
 	for _, w := range []struct {
@@ -143,9 +147,11 @@ func (i *importer) rateLimiting(a *action, p *plugin) error {
 // advancedLimiting converts the plugin with windows of any length.
 func (i *importer) advancedLimiting(a *action, p *plugin) error {
 	var c struct {
-		Limit      []float64
-		WindowSize []float64 `yaml:"window_size"`
+		advancedWindows  `yaml:",inline"`
+		groupEnforcement `yaml:",inline"` // resolveOverrides has applied it
+
 		Identifier string
+		Compound   []string      `yaml:"compound_identifier"`
 		HeaderName string        `yaml:"header_name"`
 		Hidden     bool          `yaml:"hide_client_headers"`
 		Rest       unknownFields `yaml:",inline"`
@@ -156,17 +162,29 @@ func (i *importer) advancedLimiting(a *action, p *plugin) error {
 	known := redisAdvice()
 	for _, name := range []string{
 		"dictionary_name", "disable_penalty", "error_code", "lock_dictionary_name", "namespace",
-		"retry_after_jitter_max", "strategy", "window_type", "compound_identifier", "throttling",
+		"retry_after_jitter_max", "strategy", "window_type", "throttling",
 	} {
 		known[name] = ""
 	}
 	if err := i.rejectUnknown(c.Rest, known); err != nil {
 		return err
 	}
+	if p.override != nil {
+		var err error
+		if c.advancedWindows, err = i.readOverride(p.override); err != nil {
+			return err
+		}
+	}
 	if len(c.Limit) != len(c.WindowSize) {
 		return errors.New("it has different numbers of limits and windows")
 	}
 	l := &limiting{by: cmp.Or(c.Identifier, "consumer"), header: c.HeaderName, hidden: c.Hidden}
+	if len(c.Compound) > 0 && !slices.Contains(c.Compound, l.by) {
+		l.by = c.Compound[0]
+	}
+	if len(c.Compound) > 1 { // one part gives fewer counts, and so admits no more requests
+		i.note(i.noteObject(a, p), "%s: compound_identifier is not supported: requests are counted by %s", p.Name, l.by)
+	}
 	for n, size := range c.WindowSize {
 		hasWrongSize := size < 1 || size > 1e9
 		hasWrongLimit := c.Limit[n] < 1 || c.Limit[n] > 1e12
@@ -232,13 +250,7 @@ func (i *importer) addLimits(a *action, p *plugin, l *limiting) error {
 	}
 	for _, w := range l.windows {
 		if len(a.to.Limits) >= maxLimits {
-			i.note(
-				a.object,
-				"%s: a route can have %d rates at most: those with the longest windows are not imported",
-				p.Name,
-				maxLimits,
-			)
-			break
+			return fmt.Errorf("the route would need more than %d limits", maxLimits)
 		}
 		name, isNew := i.limitName(p, scope+w.name(), l.key)
 		a.to.Limits = append(a.to.Limits, name)

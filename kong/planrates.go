@@ -25,20 +25,11 @@ const unlimited = 1_000_000_000
 func limitingPlugins() []string { return []string{"rate-limiting", "rate-limiting-advanced"} }
 
 // limitingFor returns the rate limiting plugin with a name that applies to a consumer on a route. c is nil for the
-// route's own plugin. The result is nil if there is no such plugin.
+// route's own plugin. The result is nil if there is no such plugin, or if it was not converted. In that case the route
+// is closed or rejects the consumer.
 func (p *planner) limitingFor(name string, a *action, c *consumer) *plugin {
-	fallback := p.plugins.inForce(name, a.route, nil)
-	own := p.plugins.inForce(name, a.route, c)
-	if _, isRead := p.limitings[own]; own != fallback && !isRead {
-		p.limitings[own] = nil
-		if err := p.apply(a, own); err != nil {
-			p.note(own.scope.owner(), "its %s is not imported, so the limits of the routes apply: %v", name, err)
-		}
-	}
-	for _, candidate := range []*plugin{own, fallback} {
-		if p.limitings[candidate] != nil {
-			return candidate
-		}
+	if source := p.plugins.inForce(name, a.route, c); p.limitings[source] != nil {
+		return source
 	}
 	return nil
 }
@@ -168,8 +159,9 @@ func (p *planner) addPlanLimit(c counter, plans []*plan) {
 		case len(limited) == 0:
 		case len(a.to.Limits) >= maxLimits:
 			for _, plan := range limited {
-				p.note(a.object, "a rate of %s is not imported: the route would need more than %d limits",
+				p.note(a.object, "%s gets 403: with its rate, the route would need more than %d limits",
 					plan.describe(), maxLimits)
+				a.to.Plans = slices.DeleteFunc(a.to.Plans, func(name string) bool { return name == plan.name })
 			}
 		default:
 			routes = append(routes, a)

@@ -64,12 +64,12 @@ func (i *importer) assignPlans(actions []*action) error {
 	for n := range i.spec.Tenants {
 		i.spec.Tenants[n].Plan = planOf[i.spec.Tenants[n].Name]
 	}
+	p.addPlanLimits(plans)
 	for _, a := range p.routes {
 		if len(a.to.Plans) == 0 {
 			i.closeRoute(a, "it allows no consumer with an API key")
 		}
 	}
-	p.addPlanLimits(plans)
 	return nil
 }
 

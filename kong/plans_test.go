@@ -164,9 +164,11 @@ func TestWhatPlansCannotExpressIsReported(t *testing.T) {
 	for n := range 7 {
 		fmt.Fprintf(&windows, limited, n, fmt.Sprintf("{name: rate-limiting-advanced, config: {limit: [5], window_size: [%d]}}", n+1))
 	}
-	if p := readWithPlans(t, guardedByACL+windows.String()); !p.says("route/r", "consumer c6", "more than 6 limits") {
+	p := readWithPlans(t, guardedByACL+windows.String())
+	if !p.says("route/r", "consumer c6", "more than 6 limits") {
 		t.Errorf("no note mentions the lost rate: %v", p.notes)
 	}
+	p.wantAccess(t, []string{"r"}, map[string][]string{"c0": {"5/s:5"}, "c6": {"rejected"}})
 	for n := range 1025 {
 		fmt.Fprintf(&rates, limited, n, fmt.Sprintf("{name: rate-limiting, config: {hour: %d}}", n+1))
 	}

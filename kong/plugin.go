@@ -139,6 +139,17 @@ func (i *importer) rejectUnknown(unknown unknownFields, harmless advice) error {
 	return nil
 }
 
+// rejectMissing returns an error if one of the named fields refers to a value outside the file.
+func (i *importer) rejectMissing(rest unknownFields, names ...string) error {
+	missing := unknownFields{}
+	for _, name := range names {
+		if value, isMissing := rest[notInFile+name]; isMissing {
+			missing[notInFile+name] = value
+		}
+	}
+	return i.rejectUnknown(missing, nil)
+}
+
 // noteUnknown adds notes for unknown fields of a plugin that never rejects a client.
 func (i *importer) noteUnknown(a *action, p *plugin, unknown unknownFields, known advice) {
 	for _, why := range i.describeUnknown(i.noteObject(a, p), unknown, known) {

@@ -16,6 +16,7 @@ type plugins struct {
 	unresolved       []*plugin          // plugins for an object that is not in the file
 	consumers        map[*consumer]bool // consumers with plugins of their own
 	groups           map[*consumerGroup]bool
+	variants         map[groupPlugin]*plugin // plugins with the limit of a group's override
 }
 
 type place struct {
@@ -29,6 +30,7 @@ func (d *document) plugins() *plugins {
 		consumerSpecific: map[string]bool{},
 		consumers:        map[*consumer]bool{},
 		groups:           map[*consumerGroup]bool{},
+		variants:         map[groupPlugin]*plugin{},
 	}
 	names := map[string]bool{}
 	for _, p := range d.Plugins {
@@ -45,6 +47,7 @@ func (d *document) plugins() *plugins {
 			continue
 		}
 		all.byScope[at] = p
+		all.addOverrides(p)
 		names[p.Name] = true
 		if c := p.scope.consumer; c != nil {
 			all.consumerSpecific[p.Name] = true
@@ -81,7 +84,7 @@ func areForHTTP(protocols []string) bool {
 func (all *plugins) inForce(name string, r *route, c *consumer) *plugin {
 	for _, s := range scopesOf(r, c) {
 		if p := all.byScope[place{name, s}]; p != nil {
-			return p
+			return all.variantFor(p, c)
 		}
 	}
 	return nil

@@ -54,6 +54,12 @@ func (d *document) resolve() {
 	for _, p := range d.Plugins {
 		p.scope.add(p, x)
 	}
+	for _, p := range d.GroupPlugins {
+		if g := p.scope.group; g != nil {
+			g.Plugins = append(g.Plugins, p)
+		}
+	}
+	d.resolveOverrides(x)
 	for _, t := range d.Targets {
 		if u := find(x.upstreams, t.Upstream); u != nil {
 			u.Targets = append(u.Targets, t)
@@ -75,7 +81,7 @@ func (d *document) adopt(plugins []*plugin, s scope) {
 func (d *document) resolveConsumers(x index) {
 	for _, c := range d.Consumers {
 		for _, name := range c.Groups {
-			c.join(find(x.groups, name))
+			c.join(d.groupNamed(x, name))
 		}
 		d.adopt(c.Plugins, scope{consumer: c})
 	}
@@ -86,7 +92,7 @@ func (d *document) resolveConsumers(x index) {
 		d.adopt(g.Plugins, scope{group: g})
 	}
 	for _, m := range d.Memberships {
-		find(x.consumers, m.Consumer).join(find(x.groups, m.Group))
+		find(x.consumers, m.Consumer).join(d.groupNamed(x, m.Group))
 	}
 	for _, k := range d.Keys {
 		if c := find(x.consumers, k.Consumer); c != nil {
@@ -109,6 +115,21 @@ func (d *document) resolveConsumers(x index) {
 			c.ACLs = append(c.ACLs, a)
 		}
 	}
+}
+
+// groupNamed returns the group that a membership refers to. It adds a group that is defined outside the file, because
+// the file may still have plugins for that group.
+func (d *document) groupNamed(x index, name reference) *consumerGroup {
+	isIndexed := func(key string) bool {
+		_, is := x.groups[key]
+		return is
+	}
+	if len(name) > 0 && !slices.ContainsFunc(name, isIndexed) {
+		g := &consumerGroup{Name: name[len(name)-1]} // a reference lists the ID before the name
+		d.ConsumerGroups = append(d.ConsumerGroups, g)
+		put(x.groups, g, "", name...)
+	}
+	return find(x.groups, name)
 }
 
 // join adds a consumer to a group. Both may be nil if they are not in the file.

@@ -117,8 +117,10 @@ func (i *importer) cors(a *action, p *plugin) error {
 	if len(to.Origins) == 0 {
 		return nil
 	}
-	if len(to.Methods) == 0 {
-		to.Methods = []string{"GET", "HEAD", "PUT", "PATCH", "POST", "DELETE", "OPTIONS"}
+	usual := []string{"GET", "HEAD", "PUT", "PATCH", "POST", "DELETE", "OPTIONS"}
+	kongsDefault := slices.Concat(usual, []string{"TRACE", "CONNECT"}) // browsers never send these two
+	if len(to.Methods) == 0 || slices.Equal(to.Methods, kongsDefault) {
+		to.Methods = usual
 	}
 	if slices.Contains(to.Origins, "*") && c.Credentials {
 		i.note(

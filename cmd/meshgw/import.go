@@ -45,7 +45,7 @@ This keeps the limits of consumer groups, and ACL groups of any size.
 Everything that will behave differently, or that you have to write by hand, is listed on
 standard error and in comments in the route file. If an access rule cannot be converted,
 for example because its auth plugin is unsupported, the routes that it protects respond
-with 503 until you add the rule.`,
+with 503 until you add the rule. A consumer whose own limit cannot be converted gets 403.`,
 		Example: "  meshgw import kong kong.yaml > routes.yaml\n  meshgw import kong kong.yaml --tenants tenants.json > routes.yaml\n  deck gateway dump -o - | meshgw import kong - | meshgw routes apply - --dry-run",
 		Args:    cobra.ExactArgs(1),
 	}
