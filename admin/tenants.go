@@ -192,6 +192,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 				wait,
 				timeout,
 				admincalls.Boolean("dry_run", "Checks the import, but changes nothing."),
+				importSourceParam(),
 			},
 			Query: admincalls.RejectUnknown,
 			Body:  api.TenantBatch{}, Result: api.TenantImport{},
@@ -263,5 +264,13 @@ func tenantOptions(r *request) api.TenantOptions {
 		Wait:    r.Query.Text("wait"),
 		Timeout: admincalls.WaitOptions(r.Query).Timeout,
 		DryRun:  r.Query.Bool("dry_run"),
+		FromCSV: r.Header.Get(api.TenantSourceHeader) == "csv",
 	}
+}
+
+func importSourceParam() admincalls.Param {
+	p := admincalls.Header(api.TenantSourceHeader, "The value `csv` says that `created` may be the date of a key. "+
+		"The import then skips an older record only if both the record and the stored tenant have keys.")
+	p.Since = "0.9.0"
+	return p
 }

@@ -130,6 +130,9 @@ type TenantOptions struct {
 	Timeout time.Duration // of Wait; zero means the node's default
 	DryRun  bool          // only for an import: check it, but change nothing
 
+	// FromCSV says that an import comes from a CSV file, whose dates may be those of keys instead of tenants.
+	FromCSV bool
+
 	By Caller // set by the server, and not sent
 }
 
@@ -228,5 +231,9 @@ func changeTenants[T any](ctx context.Context, c *Client, path string, request a
 	if err != nil {
 		return *new(T), err
 	}
-	return decode[T](c.do(ctx, http.MethodPost, path, o.query(), body, contentType("application/json")))
+	header := contentType("application/json")
+	if o.FromCSV {
+		header.Set(TenantSourceHeader, "csv")
+	}
+	return decode[T](c.do(ctx, http.MethodPost, path, o.query(), body, header))
 }

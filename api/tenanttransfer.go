@@ -12,6 +12,10 @@ const (
 	MaxTenantKeyBatch = 5000 // keys and revocations together
 )
 
+// TenantSourceHeader is the request header that has the value csv for TenantOptions.FromCSV. It is a header because
+// nodes reject the fields and query parameters that they do not know.
+const TenantSourceHeader = "Meshgw-Import-Source"
+
 // TenantBatch has stored tenants with the hashes of their keys. It is a page of an export, and the body of an import.
 type TenantBatch struct {
 	Tenants []TenantRecord `json:"tenants,omitempty"` // The tenants.

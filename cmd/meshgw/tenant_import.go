@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -67,12 +68,16 @@ from the route file next. This needs the role write.`,
 			}
 		}
 		printWarnings(cmd.ErrOrStderr(), strings.Join(file.Warnings, "\n"))
+		options.FromCSV = file.IsCSV
 		result, err := importTenants(cmd.Context(), client, file.Batches(), *options)
 		if err != nil {
 			return err
 		}
 		if len(result.Effects) == 0 && !*fromRoutes && reportsNoEffects(cmd.Context(), client) {
 			result.Warnings = append(result.Warnings, olderImporter)
+		}
+		if file.IsCSV && hasSkippedRecords(result) {
+			result.Warnings = append(result.Warnings, skippedByDate)
 		}
 		printWarnings(cmd.ErrOrStderr(), strings.Join(result.Warnings, "\n"))
 		result.Warnings = append(file.Warnings, result.Warnings...)
@@ -87,6 +92,15 @@ from the route file next. This needs the role write.`,
 
 const olderImporter = "the node runs meshgw 0.7.0, which ignores changed expiries and revocations that are over 90 days " +
 	"old, does not skip the former owner of a name, and lists no changes: import at a newer node with --admin"
+
+const skippedByDate = "records were skipped because of their dates: if they belong to the current owners of the " +
+	"names, import the file again with --column created="
+
+func hasSkippedRecords(result api.TenantImport) bool {
+	return slices.ContainsFunc(result.Effects, func(e api.TenantImportEffect) bool {
+		return e.Kind == api.ImportTenantSkipped
+	})
+}
 
 // reportsNoEffects reports whether a node is too old to list the effects of an import. The role tenants cannot ask for
 // the version, so it makes a dry run that must have an effect.
@@ -131,7 +145,8 @@ func importTenants(
 	}
 	sum := api.TenantImport{Skipped: []api.SkippedKey{}}
 	if len(batches) > 1 {
-		if _, err := checkTenantImport(ctx, client, batches, api.TenantOptions{DryRun: true}); err != nil {
+		dryRun := api.TenantOptions{DryRun: true, FromCSV: o.FromCSV}
+		if _, err := checkTenantImport(ctx, client, batches, dryRun); err != nil {
 			return sum, err
 		}
 	}

@@ -18,6 +18,7 @@ func (s *Store) ImportTenants(
 ) (api.TenantImport, error) {
 	im := importer{
 		mayMove:  o.By.Role == api.RoleWrite,
+		fromCSV:  o.FromCSV,
 		names:    map[string]bool{},
 		hashes:   map[hash]bool{},
 		revoking: map[hash]string{},
@@ -51,6 +52,7 @@ func (s *Store) ImportTenants(
 type importer struct {
 	*draft
 	mayMove bool // the caller may import the tenants of the route table
+	fromCSV bool // see api.TenantOptions.FromCSV
 
 	names    map[string]bool // the tenants so far
 	hashes   map[hash]bool   // the keys so far
@@ -163,6 +165,10 @@ func (im *importer) addTenant(at place, t api.TenantRecord) error {
 func (im *importer) skipFormerOwner(t api.TenantRecord) bool {
 	a := im.find(t.Name)
 	if a == nil || t.Created.IsZero() {
+		return false
+	}
+	// Customers, keys and suspensions often come from separate files, and only some of those files have dates.
+	if im.fromCSV && (len(t.Keys) == 0 || len(im.keysOf(a)) == 0) {
 		return false
 	}
 	created := im.settingsOf(t.Name, a.ids).created

@@ -88,6 +88,29 @@ func TestAnImportSkipsTheFormerOwnerOfAName(t *testing.T) {
 	r.wantKey(current, "acme free")
 }
 
+func TestACSVRecordIsSkippedOnlyIfItAndTheTenantHaveKeys(t *testing.T) {
+	t.Parallel()
+	r, _, current := pair(t)
+	r.put("keyless", "pro")
+	load := func(record api.TenantRecord, fromCSV bool) api.TenantImport {
+		record.Created = start.Add(-day)
+		batch := api.TenantBatch{Tenants: []api.TenantRecord{record}}
+		result, err := r.ImportTenants(t.Context(), batch, api.TenantOptions{FromCSV: fromCSV})
+		r.must(err)
+		return result
+	}
+	keys := []api.TenantKeyRecord{{Name: "old", SHA256: hashOf("old")}}
+	wantEffects(t, load(api.TenantRecord{Name: "acme", Keys: keys}, true), "tenant_skipped 1 acme/")
+	wantEffects(t, load(api.TenantRecord{Name: "keyless", Keys: keys}, false), "tenant_skipped 1 keyless/")
+	wantEffects(t, load(api.TenantRecord{Name: "acme", Suspended: true}, false), "tenant_skipped 1 acme/")
+	r.wantKey("old", "unknown")
+	r.wantKey(current, "acme free")
+
+	load(api.TenantRecord{Name: "keyless", Keys: keys}, true)
+	r.wantKey("old", "keyless pro")
+	wantEffects(t, load(api.TenantRecord{Name: "acme", Suspended: true}, true), "suspended 1 acme/")
+}
+
 func TestAnImportWarnsOfARecordThatSharesOnlyItsNameWithATenant(t *testing.T) {
 	t.Parallel()
 	r, _, key := pair(t)

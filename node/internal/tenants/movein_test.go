@@ -40,6 +40,18 @@ func TestCustomersFromACSVFileKeepTheirRoutesAndRates(t *testing.T) {
 	p.wantTiers()
 }
 
+func TestKeysFromASecondCSVFileWorkDespiteTheirDates(t *testing.T) {
+	p := startPlatform(t, 1)
+	p.save("customers.csv", "tenant,plan\nacme,free\n")
+	p.save("keys.csv", "tenant,key,created_at\nacme,first-key,2020-03-01\n")
+	p.save("more.csv", "tenant,key,created_at\nacme,second-key,2020-03-01\n")
+	p.run("tenants", "tenant import customers.csv")
+	p.run("tenants", "tenant import keys.csv", "1 new key")
+	p.wantQuota("first-key", tiers[0].quota)
+	p.run("tenants", "tenant import more.csv", "0 new keys", "--column created=")
+	p.run("tenants", "tenant import more.csv --column created=", "1 new key")
+}
+
 func TestCustomersFromADeckFileKeepTheirRoutesAndRates(t *testing.T) {
 	const consumer = `
   - username: c%[1]d

@@ -26,6 +26,7 @@ type csvReader struct {
 	states          map[string]stateColumn // the columns of revoked and suspended, by field
 	ignoredStates   []stateColumn
 	ignoredExpiries []int // the positions of columns
+	ignoredOthers   []int // the positions of the unused columns that are not in ignoredStates
 
 	positions map[string]int             // in File.Tenants, by name
 	settings  map[tenantField]firstValue // what earlier rows have said about their tenants

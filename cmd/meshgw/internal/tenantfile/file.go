@@ -20,6 +20,7 @@ type File struct {
 	Tenants  []Tenant
 	Revoked  []Revocation
 	Warnings []string // what the file has, but the import does not use
+	IsCSV    bool
 
 	errors Errors
 }
@@ -55,6 +56,7 @@ func Read(data []byte, o Options) (*File, error) {
 	case len(start) == 0:
 		return nil, errors.New("the file is empty")
 	case !isJSON(start):
+		f.IsCSV = true
 		err = f.readCSV(string(text), o.Columns)
 	case len(o.Columns) > 0:
 		return nil, errors.New("--column is only for CSV files, but this file is JSON")

@@ -59,8 +59,8 @@ func newStateColumn(headers []string, position int) stateColumn {
 	}
 }
 
-// findStateColumns finds the columns of revoked and suspended, and the unused columns whose headers describe a state
-// or an expiry.
+// findStateColumns finds the columns of revoked and suspended, and sorts the unused columns by what their headers
+// describe.
 func (r *csvReader) findStateColumns(chosen map[string]string) {
 	r.states = map[string]stateColumn{}
 	for _, field := range []string{fieldRevoked, fieldSuspended} {
@@ -78,6 +78,8 @@ func (r *csvReader) findStateColumns(chosen map[string]string) {
 		c := newStateColumn(r.header, i)
 		if c.isInverted || c.isStatus || disabledHeader.MatchString(fold(header)) {
 			r.ignoredStates = append(r.ignoredStates, c)
+		} else {
+			r.ignoredOthers = append(r.ignoredOthers, i)
 		}
 		if !hasExpiry && !isExpiryChosen && expiryHeader.MatchString(fold(header)) {
 			r.ignoredExpiries = append(r.ignoredExpiries, i)
@@ -144,11 +146,32 @@ func (r *csvReader) checkIgnoredCells(at place, in row, isSuspended bool) {
 		// A suspension does not replace a revocation, because the keys work again when it ends.
 		isApplied := isSuspended && (c.isOfTenant || fold(in.valueAt(c.position, nil)) == fieldSuspended)
 		if !isApplied && r.mayDisable(c, in) {
-			r.reject(at, fmt.Sprintf("%s: this may take access away, but the column is not used: "+
-				"add --column %s=%[1]q or --column %[3]s=%[1]q, or remove the column", c.header, fieldRevoked, fieldSuspended))
+			r.rejectIgnored(at, c.position)
 			return
 		}
 	}
+	// No list of headers is complete, so a word such as "cancelled" counts under any header.
+	for _, i := range r.ignoredOthers {
+		if !disabledStatus.MatchString(fold(in.valueAt(i, nil))) {
+			continue
+		}
+		if !isSuspended || keyHeader.MatchString(fold(r.header[i])) {
+			r.rejectIgnored(at, i)
+			return
+		}
+	}
+}
+
+// rejectIgnored rejects a row because its cell in an unused column may take access away.
+func (r *csvReader) rejectIgnored(at place, position int) {
+	const problem = "this may take access away, but the column is not used"
+	header := r.header[position]
+	if header == "" {
+		r.reject(at, fmt.Sprintf("column %d: %s: give it a header, or remove it", position+1, problem))
+		return
+	}
+	r.reject(at, fmt.Sprintf("%s: %s: add --column %s=%[1]q or --column %[4]s=%[1]q, or remove the column",
+		header, problem, fieldRevoked, fieldSuspended))
 }
 
 // mayDisable reports whether a cell takes access away, or is not understood.

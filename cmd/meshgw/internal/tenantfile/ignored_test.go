@@ -1,0 +1,40 @@
+package tenantfile_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/meshgw/meshgw/cmd/meshgw/internal/tenantfile"
+)
+
+func TestAWordThatDisablesARowCountsUnderAnyHeader(t *testing.T) {
+	for header, word := range map[string]string{"billing_status": "cancelled", "Stripe": "CANCELED", "notes": "Expired."} {
+		text := fmt.Sprintf("tenant,key,%s\non,k1,active\noff,k2,%s\n", header, word)
+		_, err := tenantfile.Read([]byte(text), tenantfile.Options{})
+		if got := fmt.Sprint(err); !strings.HasPrefix(got, "row 3: tenant off: "+header+": this may take access away") {
+			t.Errorf("%s: got the error %s", header, got)
+		}
+		got := content(read(t, text, tenantfile.Options{Columns: map[string]string{"suspended": header}}))
+		if got.Tenants[0].Suspended || !got.Tenants[1].Suspended {
+			t.Errorf("%s: got %+v, want only the second tenant suspended", header, got.Tenants)
+		}
+	}
+}
+
+func TestAnIgnoredCellIsRejectedOnlyIfItsRowWouldGetAccess(t *testing.T) {
+	for text, want := range map[string]string{
+		"tenant,key,company\na,k,Closed Loop Ltd\n":            "",
+		"tenant,key,suspended,billing\na,k,true,cancelled\n":   "",
+		"tenant,key,revoked,billing\na,k,true,cancelled\n":     "",
+		"tenant,key,suspended,billing\na,k,false,cancelled\n":  "billing: this may take access away",
+		"tenant,key,suspended,key_comment\na,k,true,revoked\n": "key_comment: this may take access away",
+		"tenant,plan,billing\na,pro,cancelled\n":               "billing: this may take access away",
+		"tenant,,key\na,cancelled,k\n":                         "column 2: this may take access away",
+	} {
+		_, err := tenantfile.Read([]byte(text), tenantfile.Options{})
+		if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s\ngot the error %v, want %q", text, err, want)
+		}
+	}
+}
