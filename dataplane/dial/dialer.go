@@ -66,7 +66,7 @@ func (d *Dialer) Bounded(dial upstream.Dialer, timeout *atomic.Int64) upstream.D
 // Host returns a Dialer for the first address of a host that can be reached, with TLS
 // unless secure is nil.
 func (d *Dialer) Host(names *discovery.Resolver, secure *tls.Config) upstream.Dialer {
-	name := confirm.For(names.Host(), d.Resolve)
+	name := confirm.For(names.Host(), names.Lookup)
 	return func(ctx context.Context) (net.Conn, error) {
 		addresses, err := names.Addresses(ctx)
 		if err != nil {

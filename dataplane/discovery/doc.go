@@ -2,6 +2,7 @@
 // route table, SRV tracks the endpoints behind SRV names, and Resolver tracks the addresses of a single
 // host name.
 //
-// Lookups run in the background, so requests do not wait for DNS. If a lookup fails, the last good
-// result stays in use.
+// Lookups run in the background, so requests do not wait for DNS. Only a definite answer changes the
+// records of a name and type. Read search.go and records.go first, because all three types apply that
+// rule through them.
 package discovery

@@ -2,12 +2,9 @@ package discovery
 
 import (
 	"context"
-	"net"
 	"net/netip"
-	"slices"
+	"sync"
 	"time"
-
-	"github.com/miekg/dns"
 )
 
 const (
@@ -17,55 +14,43 @@ const (
 	hedgeRounds = 3
 )
 
-// lookupHedged returns the result of usual, unless one of the spare lookups finds addresses sooner. It starts
+// findHedged returns the result of usual, unless one of the spare lookups finds addresses sooner. It starts
 // another spare lookup after each hedgeDelay, and ignores their failures.
-func lookupHedged(ctx context.Context, host string, usual Lookup, spares func() []Lookup) ([]netip.Addr, error) {
+func findHedged(ctx context.Context, q hostQuery, usual findFunc, spares []findFunc) finding[netip.Addr] {
+	var running sync.WaitGroup
+	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	type answer struct {
-		found []netip.Addr
-		err   error
-	}
-	answers := make(chan answer, 1)
-	ask := func(lookup Lookup, mayFail bool) {
-		if found, err := lookup(ctx, host); mayFail || len(found) > 0 {
-			select {
-			case answers <- answer{found, err}:
-			default: // another lookup was faster
+	first := make(chan finding[netip.Addr], 1)
+	start := func(find findFunc, mayFail bool) {
+		running.Go(func() {
+			if f := find(ctx, q); mayFail || f.answers.hasRecords() {
+				select {
+				case first <- f:
+				default: // another lookup was faster
+				}
 			}
-		}
+		})
 	}
-	go ask(usual, true)
-	for asked := 0; ; asked++ {
+	start(usual, true)
+	for started := range hedgeRounds * len(spares) {
 		select {
-		case first := <-answers:
-			return first.found, first.err
+		case f := <-first:
+			return f
 		case <-time.After(hedgeDelay):
+			start(spares[started%len(spares)], false)
 		}
-		all := spares()
-		if asked >= hedgeRounds*len(all) {
-			first := <-answers
-			return first.found, first.err
-		}
-		go ask(all[asked%len(all)], false)
 	}
+	return <-first
 }
 
-// spareLookups returns a lookup for each name server of the system. The first server comes last, because the
-// system's resolver has asked it already. Asking it again makes up for a lost packet.
-func spareLookups() (all []Lookup) {
-	system, err := dns.ClientConfigFromFile("/etc/resolv.conf")
-	if err != nil || len(system.Servers) == 0 {
-		return nil
-	}
-	for _, server := range slices.Concat(system.Servers[1:], system.Servers[:1]) {
-		resolver := &net.Resolver{
-			PreferGo: true,
-			Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-				return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(server, system.Port))
-			},
-		}
-		all = append(all, lookupWith(resolver))
+// spares returns a lookup for each name server. The first server comes last, because the usual lookup has asked it
+// already. Asking it again makes up for a lost packet.
+func (s nameServers) spares() (all []findFunc) {
+	for _, server := range rotated(s.Servers, 1) {
+		single := s
+		single.Servers = []string{server}
+		all = append(all, single.findHost)
 	}
 	return all
 }

@@ -2,33 +2,33 @@ package discovery
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
-	"time"
 
 	"github.com/rs/zerolog"
 )
 
 // Hosts has the current addresses of host names. Each name is looked up every 10 s. If
 // that fails, its last addresses stay in use, for 30 s if the name does not exist any more. It is safe for concurrent use.
-type Hosts struct{ names[netip.Addr] }
+type Hosts struct {
+	names[netip.Addr]
+	lookup Lookup
+}
 
 // NewHosts returns Hosts without names. spawn runs lookups in the background. changed
 // is called after the addresses of a name have changed, without any lock.
 func NewHosts(lookup Lookup, log zerolog.Logger, spawn func(func()), changed func()) *Hosts {
-	h := &Hosts{names[netip.Addr]{spawn: spawn, changed: changed}}
+	h := &Hosts{names[netip.Addr]{spawn: spawn, changed: changed}, lookup}
 	h.init()
-	h.find = func(name string) ([]netip.Addr, time.Duration, error) {
-		ctx, cancel := context.WithTimeout(context.Background(), resolveTimeout)
-		defer cancel()
-		found, err := resolve(ctx, lookup, name)
-		slices.SortFunc(found, netip.Addr.Compare)
-		found = slices.Compact(found)
-		// Spread, so that names are not all looked up at the same moment.
-		return found[:min(len(found), maxRecords)], refreshAfter - rand.N(refreshAfter/10), err
+	h.find = func(name, source string, progress func(finding[netip.Addr])) finding[netip.Addr] {
+		f := hostQuery{host: name, source: source, progress: progress}.run(context.Background(), lookup)
+		f.validFor = refreshAfter - rand.N(refreshAfter/10) // so that names are not all looked up at the same moment
+		return f
+	}
+	h.tidy = func(addresses []netip.Addr) []netip.Addr {
+		slices.SortFunc(addresses, netip.Addr.Compare)
+		return slices.Compact(addresses)
 	}
 	h.log = func(name string, now result[netip.Addr], before error, changed bool) {
 		switch {
@@ -62,18 +62,8 @@ func (h *Hosts) Addresses(name string) []netip.Addr { return h.of(name).found }
 // IsGone reports whether the name has not existed for 30 s.
 func (h *Hosts) IsGone(name string) bool { return h.of(name).gone }
 
-// resolve looks up the addresses of a host name. If there are none, that is an error.
-func resolve(ctx context.Context, lookup Lookup, host string) ([]netip.Addr, error) {
-	found, err := lookup(ctx, host)
-	if err == nil && len(found) == 0 {
-		err = errors.New("no address")
-	}
-	if err != nil {
-		return nil, fmt.Errorf("resolve %s: %w", host, err)
-	}
-	addresses := make([]netip.Addr, len(found))
-	for i, ip := range found {
-		addresses[i] = ip.Unmap()
-	}
-	return addresses, nil
+// Lookup looks a name up now. Unlike a bare Lookup, it fails if the search domain of the known addresses fails, instead
+// of returning the addresses of another service. It does not change the known addresses.
+func (h *Hosts) Lookup(ctx context.Context, name string) ([]netip.Addr, error) {
+	return lookupNow(ctx, h.lookup, name, h.of(name).recordSet)
 }

@@ -1,119 +1,113 @@
 package discovery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/miekg/dns"
-
-	"github.com/meshgw/meshgw/routetable/canonical"
 )
 
-const (
-	serverTimeout = 2 * time.Second // how long one server has to respond
-	maxRecords    = 1024            // records per name; more are ignored
-	packetSize    = 1232            // bytes that no network fragments (DNS flag day 2020)
-)
+// lookupTimeout ends a Lookup that has no timeouts of its own. It leaves SystemLookup time for a long search list.
+const lookupTimeout = 10 * fullNameTimeout
 
-// lookupSRV queries the servers one after the other until one responds. If servers is nil,
-// it queries the system's servers.
-func lookupSRV(
-	ctx context.Context,
-	servers *dns.ClientConfig,
-	name string,
-) (records []dns.SRV, ttl time.Duration, err error) {
-	if servers == nil {
-		if servers, err = dns.ClientConfigFromFile("/etc/resolv.conf"); err != nil {
-			return nil, 0, err
-		}
-	}
-	if len(servers.Servers) == 0 {
-		return nil, 0, fmt.Errorf("look up SRV of %s: no name server is configured", name)
-	}
-	var answer *dns.Msg
-	for _, full := range servers.NameList(name) {
-		for _, server := range servers.Servers {
-			answer, err = exchange(ctx, net.JoinHostPort(server, servers.Port), full)
-			if err == nil {
-				break
-			}
-		}
-		if err == nil && answer.Rcode == dns.RcodeSuccess {
-			break
-		}
-	}
-	if err == nil {
-		records, ttl, err = readSRV(answer)
-	}
-	if err != nil {
-		return nil, 0, fmt.Errorf("look up SRV of %s: %w", name, err)
-	}
-	return records, ttl, nil
+// Lookup returns the addresses of a host name. The error for a name that does not exist is a *net.DNSError with
+// IsNotFound. A Lookup that calls SystemLookup must pass its context on.
+type Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+
+// Cancellable returns a lookup that can be ended: cancel ends all its calls, including
+// later ones.
+func Cancellable(lookup Lookup) (cancellable Lookup, end func()) {
+	ended, end := context.WithCancel(context.Background())
+	return func(ctx context.Context, host string) ([]netip.Addr, error) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(ended, cancel)()
+		return lookup(ctx, host)
+	}, end
 }
 
-// exchange queries one server by UDP, and then by TCP if the response is truncated.
-func exchange(ctx context.Context, server, name string) (*dns.Msg, error) {
-	question := new(dns.Msg).SetQuestion(name, dns.TypeSRV).SetEdns0(packetSize, false)
-	for _, network := range []string{"udp", "tcp"} {
-		client := dns.Client{Net: network, Timeout: serverTimeout}
-		answer, _, err := client.ExchangeContext(ctx, question, server)
-		switch {
-		case err != nil:
-			return nil, err
-		case answer.Rcode != dns.RcodeSuccess && answer.Rcode != dns.RcodeNameError:
-			return nil, fmt.Errorf("%s responded with %s", server, dns.RcodeToString[answer.Rcode])
-		case !answer.Truncated:
-			return answer, nil
-		}
-	}
-	return nil, errors.New("the response is truncated, also over TCP")
+// hostQuery is the lookup of a host's addresses, with the details for which the signature of Lookup has no room. It
+// reaches SystemLookup in the context, so that it passes through wrappers such as Cancellable.
+type hostQuery struct {
+	host     string
+	source   string                    // see search.source
+	progress func(finding[netip.Addr]) // see search.progress; it may be called concurrently
+
+	result finding[netip.Addr] // set by SystemLookup
 }
 
-// readSRV returns the records of a response, sorted and without duplicates, and how
-// long they are valid. A response without records is an error, unless its target is
-// ".": then the service is not available (RFC 2782).
-func readSRV(answer *dns.Msg) (records []dns.SRV, ttl time.Duration, err error) {
-	if answer.Rcode != dns.RcodeSuccess {
-		return nil, 0, errNoName
+type hostQueryKey struct{}
+
+// run performs the query with a lookup. Any other lookup than SystemLookup answers for both families at once.
+func (q hostQuery) run(ctx context.Context, lookup Lookup) finding[netip.Addr] {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	found, err := lookup(context.WithValue(ctx, hostQueryKey{}, &q), q.host)
+	f := q.result
+	isDetailed := f.answers != nil && slices.Equal(found, f.answers.all()) // a wrapper may have changed the result
+	if !isDetailed {
+		f = wholeFinding(found, err)
 	}
-	ttl = 24 * time.Hour
-	offered := true
-	for _, rr := range answer.Answer {
-		ttl = min(ttl, time.Duration(rr.Header().Ttl)*time.Second) // aliases count too
-		r, ok := rr.(*dns.SRV)
-		if !ok {
-			continue
+	if f.err != nil {
+		f.err = fmt.Errorf("resolve %s: %w", q.host, f.err)
+	}
+	return f
+}
+
+// wholeFinding turns the result of a Lookup into a finding.
+func wholeFinding(found []netip.Addr, err error) finding[netip.Addr] {
+	answers := byType[netip.Addr]{dns.TypeA: nil, dns.TypeAAAA: nil}
+	switch {
+	case isNotFound(err):
+		return finding[netip.Addr]{answers: answers, err: err}
+	case err != nil:
+		return finding[netip.Addr]{err: err}
+	case len(found) == 0:
+		return finding[netip.Addr]{err: errors.New("no address")}
+	}
+	for _, ip := range found {
+		recordType := dns.TypeAAAA
+		if ip.Unmap().Is4() {
+			recordType = dns.TypeA
 		}
-		// DNS names may contain any byte, but this one is sent in a Host header.
-		host, _, err := canonical.ParseHost(nil, []byte(strings.TrimSuffix(r.Target, ".")))
-		switch {
-		case r.Target == ".":
-			offered = false
-		case err == nil && r.Port != 0 && len(records) < maxRecords:
-			records = append(records, dns.SRV{
-				Target:   string(host),
-				Port:     r.Port,
-				Priority: r.Priority,
-				Weight:   r.Weight,
-			})
-		}
+		answers[recordType] = append(answers[recordType], ip.Unmap())
 	}
-	if len(records) == 0 && offered {
-		return nil, 0, errors.New("no SRV record")
+	return finding[netip.Addr]{answers: answers}
+}
+
+func isNotFound(err error) bool {
+	failed, ok := errors.AsType[*net.DNSError](err)
+	return ok && failed.IsNotFound
+}
+
+// lookupNow looks up a host for a caller that waits, and so waits only familyDelay for the second family. It respects
+// the source of the known addresses, and does not store its result.
+func lookupNow(ctx context.Context, lookup Lookup, host string, known recordSet[netip.Addr]) ([]netip.Addr, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var early atomic.Pointer[finding[netip.Addr]]
+	progress := func(f finding[netip.Addr]) {
+		early.Store(&f)
+		cancel()
 	}
-	slices.SortFunc(records, func(a, b dns.SRV) int {
-		return cmp.Or(
-			cmp.Compare(a.Target, b.Target),
-			cmp.Compare(a.Port, b.Port),
-			cmp.Compare(a.Priority, b.Priority),
-		)
-	})
-	isDuplicate := func(a, b dns.SRV) bool { return a.Target == b.Target && a.Port == b.Port }
-	return slices.CompactFunc(records, isDuplicate), ttl, nil
+	f := hostQuery{host: host, source: known.source, progress: progress}.run(ctx, lookup)
+	if partial := early.Load(); partial != nil {
+		f = *partial
+	}
+	if !f.answers.hasRecords() {
+		return nil, errors.Unwrap(f.err) // the error as the lookup has returned it
+	}
+	// If one family has not changed, the name still belongs to the same host, so a late family keeps its addresses.
+	before := known.records.all()
+	_ = known.apply(time.Now(), f) // the failure of one family is no error here
+	if slices.Equal(known.records.all(), before) {
+		return before, nil
+	}
+	return f.answers.all(), nil
 }

@@ -12,12 +12,15 @@ const (
 	retryWait     = 2 * time.Second        // pause after a failed lookup
 	hurriedWait   = 100 * time.Millisecond // pause between lookups while requests wait for a name
 	lookupsAtOnce = 64                     // a table with thousands of names must not flood the DNS servers
+	maxRecords    = 1024                   // records per name; more are ignored
 )
 
-// names looks up a set of names in the background: each when its last result has expired. If
-// a lookup fails, the last good result stays in use, for 30 s if the name does not exist any more. It is safe for concurrent use.
+// names looks up a set of names in the background, each when its last result has expired. It is safe for concurrent use.
 type names[T comparable] struct {
-	find    func(name string) (found []T, validFor time.Duration, err error)
+	// find looks a name up. search describes source and progress.
+	find func(name, source string, progress func(finding[T])) finding[T]
+	tidy func([]T) []T // sorts the records of a name, and removes duplicates
+
 	log     func(name string, now result[T], before error, changed bool) // before is the previous lookup's error
 	spawn   func(func())                                                 // runs a lookup in the background
 	changed func()                                                       // called without any lock after a result has changed
@@ -31,13 +34,12 @@ type names[T comparable] struct {
 
 // result is what is known of one name.
 type result[T comparable] struct {
-	found   []T   // the answer of the last successful lookup; the slice is never modified
-	err     error // the error of the last lookup
-	absence absence
-	gone    bool // the name has not existed for 30 s
-	endedAt time.Time
-	due     time.Time     // when to look it up again
-	pending chan struct{} // closed when the current lookup has ended; nil if there is none
+	recordSet[T]
+	found     []T   // the records in use; the slice is never modified
+	err       error // the error of the last lookup
+	endedAt   time.Time
+	due       time.Time // when to look it up again
+	isPending bool      // a lookup is in progress
 }
 
 func (n *names[T]) init() {
@@ -72,7 +74,7 @@ func (n *names[T]) Refresh(now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for name, r := range n.known {
-		if r.pending == nil && !now.Before(r.due) {
+		if !r.isPending && !now.Before(r.due) {
 			n.start(name)
 		}
 	}
@@ -82,7 +84,7 @@ func (n *names[T]) Refresh(now time.Time) {
 func (n *names[T]) Hurry(name string) { n.refreshWithin(name, hurriedWait) }
 
 // IsAbsent reports whether the name servers say that the name does not exist. Its last results may still be in use.
-func (n *names[T]) IsAbsent(name string) bool { return !n.of(name).absence.since.IsZero() }
+func (n *names[T]) IsAbsent(name string) bool { return !n.of(name).absentSince.IsZero() }
 
 // refreshWithin shortens the pause after the last lookup of a name.
 func (n *names[T]) refreshWithin(name string, pause time.Duration) {
@@ -105,48 +107,55 @@ func (n *names[T]) of(name string) result[T] {
 	return result[T]{}
 }
 
-// start starts a lookup. The caller holds n.mu.
+// start starts a lookup, and returns a channel that is closed when the first result is stored. The caller holds n.mu.
 func (n *names[T]) start(name string) <-chan struct{} {
 	r := n.known[name]
-	done := make(chan struct{})
-	r.pending = done
+	r.isPending = true
+	source := r.source
+	stored := make(chan struct{})
+	markStored := sync.OnceFunc(func() { close(stored) })
+	store := func(f finding[T], isFinal bool) {
+		changed := n.store(name, r, f, isFinal)
+		markStored()
+		if changed {
+			n.changed()
+		}
+	}
 	n.spawn(func() {
 		select {
 		case n.slots <- struct{}{}:
 		case <-n.cancelled:
 			return
 		}
-		found, validFor, err := n.find(name)
+		f := n.find(name, source, func(partial finding[T]) { store(partial, false) })
 		<-n.slots
-		if n.store(name, r, found, validFor, err) {
-			n.changed()
-		}
+		store(f, true)
 	})
-	return done
+	return stored
 }
 
-// store keeps the result of a lookup, and reports whether it is another one than before.
-func (n *names[T]) store(name string, r *result[T], found []T, validFor time.Duration, err error) (changed bool) {
+// store applies what a lookup has found, and reports whether the result has changed. isFinal is false while the lookup
+// waits for another record type.
+func (n *names[T]) store(name string, r *result[T], f finding[T], isFinal bool) (changed bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	before := r.err
-	wasGone := r.gone
-	r.gone = r.absence.add(time.Now(), err)
-	switch r.err = err; {
-	case err == nil:
-		changed = !slices.Equal(found, r.found)
-		r.found = found
-	case r.gone:
-		r.found = nil
-		changed = !wasGone
-		fallthrough
-	default:
-		validFor = retryWait
+	before := *r
+	now := time.Now()
+	err := r.apply(now, f)
+	found := n.tidy(r.records.all())
+	r.found = found[:min(len(found), maxRecords)]
+	changed = r.gone != before.gone || !slices.Equal(r.found, before.found)
+	if isFinal || changed {
+		r.err = err
+		n.log(name, *r, before.err, changed)
 	}
-	r.endedAt = time.Now()
-	r.due = r.endedAt.Add(validFor)
-	close(r.pending)
-	r.pending = nil
-	n.log(name, *r, before, changed)
+	if isFinal {
+		r.isPending = false
+		r.endedAt = now
+		r.due = now.Add(f.validFor)
+		if err != nil {
+			r.due = now.Add(retryWait)
+		}
+	}
 	return changed
 }

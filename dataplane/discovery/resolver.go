@@ -8,25 +8,8 @@ import (
 	"time"
 )
 
-const (
-	refreshAfter   = 10 * time.Second // age after which addresses in use are looked up again
-	resolveTimeout = 12 * time.Second // Go's resolver waits 5 s for a server before it tries the next
-)
-
-// Lookup returns the addresses of a host name.
-type Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
-
-// Cancellable returns a lookup that can be ended: cancel ends all its calls, including
-// later ones.
-func Cancellable(lookup Lookup) (cancellable Lookup, end func()) {
-	ended, end := context.WithCancel(context.Background())
-	return func(ctx context.Context, host string) ([]netip.Addr, error) {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		defer context.AfterFunc(ended, cancel)()
-		return lookup(ctx, host)
-	}, end
-}
+// refreshAfter is the age after which addresses in use are looked up again.
+const refreshAfter = 10 * time.Second
 
 // Resolver has the addresses of one host name. When they are used and older than 10 s,
 // they are looked up again in the background. If that fails, the last good addresses
@@ -38,16 +21,16 @@ type Resolver struct {
 	spawn  func(func())
 
 	mu        sync.Mutex // guards the rest
-	addresses []netip.AddrPort
+	records   recordSet[netip.Addr]
+	addresses []netip.AddrPort // the records with the port
 	rotation  int
-	absence   absence
 	endedAt   time.Time // when the last query ended
 	query     *query    // the query in progress, or nil
 }
 
 // query is a lookup in progress.
 type query struct {
-	done chan struct{} // closed when it has ended
+	done chan struct{} // closed when it has found addresses, or has ended
 	err  error         // valid when done is closed
 }
 
@@ -79,8 +62,16 @@ func (r *Resolver) Addresses(ctx context.Context) ([]netip.AddrPort, error) {
 		}
 		known, _, first = r.known()
 	}
-	first %= len(known)
-	return append(append([]netip.AddrPort(nil), known[first:]...), known[:first]...), nil
+	return rotated(known, first%len(known)), nil
+}
+
+// Lookup looks a host up now, as Hosts.Lookup does.
+func (r *Resolver) Lookup(ctx context.Context, host string) ([]netip.Addr, error) {
+	var known recordSet[netip.Addr]
+	if host == r.host {
+		known = r.currentRecords()
+	}
+	return lookupNow(ctx, r.lookup, host, known)
 }
 
 // Known returns the addresses that are known now, without waiting. It returns none if
@@ -107,21 +98,39 @@ func (r *Resolver) known() (addresses []netip.AddrPort, q *query, first int) {
 	return r.addresses, r.query, r.rotation
 }
 
-// run performs a query and stores its result.
-func (r *Resolver) run(q *query) {
-	ctx, cancel := context.WithTimeout(context.Background(), resolveTimeout)
-	defer cancel()
-	found, err := resolve(ctx, r.lookup, r.host)
+func (r *Resolver) currentRecords() recordSet[netip.Addr] {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if gone := r.absence.add(time.Now(), err); gone || err == nil {
-		r.addresses = nil
-		for _, ip := range found {
-			r.addresses = append(r.addresses, netip.AddrPortFrom(ip, r.port))
-		}
+	return r.records
+}
+
+// run performs a query and stores its results.
+func (r *Resolver) run(q *query) {
+	release := sync.OnceFunc(func() { close(q.done) })
+	defer release()
+	progress := func(partial finding[netip.Addr]) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.store(partial)
+		release()
 	}
+	source := r.currentRecords().source
+	f := hostQuery{host: r.host, source: source, progress: progress}.run(context.Background(), r.lookup)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.store(f)
 	r.endedAt = time.Now() // also after a failure, so that the next query does not follow immediately
 	r.query = nil
-	q.err = err
-	close(q.done)
+	if len(r.addresses) == 0 {
+		q.err = f.err
+	}
+}
+
+// store applies what a query has found. The caller holds r.mu.
+func (r *Resolver) store(f finding[netip.Addr]) {
+	_ = r.records.apply(time.Now(), f) // a failure matters only to callers that get no address
+	r.addresses = nil
+	for _, ip := range r.records.records.all() {
+		r.addresses = append(r.addresses, netip.AddrPortFrom(ip, r.port))
+	}
 }

@@ -11,10 +11,8 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-const (
-	minTTL        = time.Second     // lower values are treated like this one
-	lookupTimeout = 5 * time.Second // how long a whole lookup may take
-)
+// minTTL is the shortest time between two lookups of a name. Consul's records have a TTL of zero.
+const minTTL = time.Second
 
 // SRV has the SRV records of service names. A name is looked up again when its records
 // have expired. If that fails, the last good records stay in use, for 30 s if the name
@@ -28,14 +26,25 @@ type SRV struct {
 // lookups in the background. changed is called after the records of a name have
 // changed, without any lock.
 func NewSRV(servers *dns.ClientConfig, log zerolog.Logger, spawn func(func()), changed func()) *SRV {
+	if servers == nil {
+		return newSRV(systemServers, log, spawn, changed)
+	}
+	return newSRV(
+		func() nameServers { return nameServers{ClientConfig: *servers, send: sendQuery} },
+		log,
+		spawn,
+		changed,
+	)
+}
+
+func newSRV(servers func() nameServers, log zerolog.Logger, spawn func(func()), changed func()) *SRV {
 	all, cancelAll := context.WithCancel(context.Background())
-	d := &SRV{names[dns.SRV]{spawn: spawn, changed: changed, cancelled: all.Done()}, cancelAll}
+	d := &SRV{names[dns.SRV]{tidy: tidySRV, spawn: spawn, changed: changed, cancelled: all.Done()}, cancelAll}
 	d.init()
-	d.find = func(name string) ([]dns.SRV, time.Duration, error) {
-		ctx, cancel := context.WithTimeout(all, lookupTimeout)
-		defer cancel()
-		records, ttl, err := lookupSRV(ctx, servers, name)
-		return records, max(ttl, minTTL), err
+	d.find = func(name, source string, _ func(finding[dns.SRV])) finding[dns.SRV] {
+		f := servers().findSRV(all, name, source)
+		f.validFor = max(f.validFor, minTTL)
+		return f
 	}
 	d.log = func(name string, now result[dns.SRV], before error, changed bool) {
 		switch {
@@ -48,8 +57,7 @@ func NewSRV(servers *dns.ClientConfig, log zerolog.Logger, spawn func(func()), c
 	return d
 }
 
-// Cancel ends all lookups, including later ones. A query that has been sent may wait 2 s for
-// its response.
+// Cancel ends all lookups, including later ones.
 func (d *SRV) Cancel() { d.cancel() }
 
 // SetServices sets the services whose names are looked up. It waits up to 0.5 s for the
