@@ -1,6 +1,10 @@
 package dataplane
 
 import (
+	"errors"
+	"fmt"
+	"slices"
+
 	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/match"
@@ -32,6 +36,31 @@ func (s *Server) PublishWithTrial(table *routetable.Table, t *Trial) {
 
 // RefreshEndpoints has endpoint sets and secrets read again, within pause.Interval.
 func (s *Server) RefreshEndpoints() { s.regions.MarkOutdated() }
+
+// ReloadUpstreamTLS reads the CA files and client certificates of the upstreams again, and replaces the endpoints whose
+// files have changed. An upstream with invalid files keeps its endpoints, and is named in the error.
+func (s *Server) ReloadUpstreamTLS() error {
+	s.publishMu.Lock()
+	defer s.publishMu.Unlock()
+	table := s.table.Load()
+	upstreams := table.Upstreams
+	if table.Trial != nil {
+		upstreams = slices.Concat(upstreams, table.Trial.Live.Upstreams)
+	}
+	var errs []error
+	isRead := map[*live.Upstream]bool{}
+	for _, u := range upstreams {
+		if isRead[u] {
+			continue // the table on trial shares this upstream
+		}
+		isRead[u] = true
+		if err := s.endpoints.RereadTLSFiles(u.Service, u.Endpoints); err != nil {
+			errs = append(errs, fmt.Errorf("upstream %s: %w", u.Name, err))
+		}
+	}
+	s.publish(table.Source())
+	return errors.Join(errs...)
+}
 
 // republish publishes the current table again, because addresses of endpoints have
 // changed.

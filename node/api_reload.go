@@ -55,6 +55,7 @@ func (g *gateway) reloadFiles() []error {
 	}
 	check(g.tableListeners.Reload(), "certificates of listeners not reloaded; the old ones stay in use")
 	g.plane.RecheckClientCertificates()
+	check(g.plane.ReloadUpstreamTLS(), "TLS files of upstreams not reloaded; the old ones stay in use")
 	check(g.admin.reloadTokens(&g.self.Config), "admin tokens not reloaded; the old ones stay valid")
 	check(g.meshTLS.Reload(), "mesh certificates not reloaded; the old ones stay in use")
 	if err := g.mesh.ReloadKeys(); err != nil {

@@ -22,7 +22,7 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// Node is what the endpoints of a node have in common. All fields are required.
+// Node is what the endpoints of a node have in common. All fields but Confirm are required.
 type Node struct {
 	Region  string
 	Dialer  *dial.Dialer
@@ -35,6 +35,9 @@ type Node struct {
 
 	// SharingChanged is called when Share would give another result for an endpoint.
 	SharingChanged func()
+	// Confirm looks up a name whose addresses are known, to confirm one of them before it is dialed. If nil, it is
+	// Dialer.Resolve.
+	Confirm discovery.Lookup
 }
 
 // Endpoint is one address of an upstream with its live state. That state outlives changes
@@ -55,6 +58,7 @@ type Endpoint struct {
 	node          *Node
 	tls           routetable.UpstreamTLS // the TLS settings with which the endpoint was created
 	secrets       secretVersions         // the versions of the TLS secrets at that time
+	tlsFiles      *tlsFiles              // nil if the endpoint uses no TLS
 	hasTLSCheck   bool                   // the upstream's health check had tls when the endpoint was made
 	checkTLS      *tls.Config            // the TLS settings for that check; nil if the TLS files could not be loaded
 	outside       outsideSettings        // the settings from which HostHeader and Credential were made
@@ -114,7 +118,8 @@ func (e *Endpoint) loadTLS(service *routetable.Service) (*tls.Config, error) {
 	if !e.Address.TLS && !checksWithTLS(service) {
 		return nil, nil
 	}
-	secure, err := TLSConfigWith(service.TLS, e.Address.Host, service.Protocol, e.node.Secrets)
+	secure, digest, err := loadTLSConfig(service.TLS, e.Address.Host, service.Protocol, e.node.Secrets)
+	e.tlsFiles = &tlsFiles{digest: digest}
 	if err != nil {
 		return nil, err
 	}
@@ -171,7 +176,11 @@ func (n *Node) dialer(p Place, secure *tls.Config) upstream.Dialer {
 		return n.Dialer.Socket(p.Address.Socket)
 	}
 	if p.IP.IsValid() {
-		name := confirm.For(p.Address.Host, n.Dialer.Resolve)
+		lookup := n.Confirm
+		if lookup == nil {
+			lookup = n.Dialer.Resolve
+		}
+		name := confirm.For(p.Address.Host, lookup)
 		return func(ctx context.Context) (net.Conn, error) {
 			return name.Dial(ctx, p.IP, func(ip netip.Addr) (net.Conn, error) {
 				return n.Dialer.Address(netip.AddrPortFrom(ip, uint16(p.Address.Port)), secure)(ctx)
@@ -191,13 +200,16 @@ func (e *Endpoint) DialHTTP1(ctx context.Context) (net.Conn, error) {
 }
 
 // Fits reports whether the endpoint can be kept for a service, because it was made for the
-// same protocol, TLS settings, Host header and credential.
+// same protocol, TLS settings and files, Host header and credential.
 func (e *Endpoint) Fits(service *routetable.Service) bool {
 	if e.protocol != service.Protocol {
 		return false
 	}
 	if e.Gateway != "" {
 		return true
+	}
+	if e.tlsFiles != nil && e.tlsFiles.isOutdated.Load() {
+		return false
 	}
 	return e.proxyProtocol == service.ProxyProtocol &&
 		e.outside == outsideSettingsOf(service, e.node.Secrets) &&

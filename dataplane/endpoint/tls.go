@@ -27,7 +27,17 @@ func TLSConfigWith(
 	protocol routetable.Protocol,
 	secrets files.Secrets,
 ) (*tls.Config, error) {
-	readPEM := func(path string) ([]byte, error) { return secrets.Read(path, maxPEM) }
+	cfg, _, err := loadTLSConfig(spec, host, protocol, secrets)
+	return cfg, err
+}
+
+// newTLSConfig is TLSConfig with the function that reads files and secrets.
+func newTLSConfig(
+	spec routetable.UpstreamTLS,
+	host string,
+	protocol routetable.Protocol,
+	readPEM pemfile.Reader,
+) (*tls.Config, error) {
 	cfg := &tls.Config{
 		MinVersion:         tls.VersionTLS12,
 		ServerName:         cmp.Or(spec.ServerName, host),

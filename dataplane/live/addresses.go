@@ -48,6 +48,7 @@ func NewAddressBook(
 	node.SharingChanged = a.markOutdated
 	a.srv = discovery.NewSRV(servers, log, node.Spawn, a.markOutdated)
 	a.hosts = discovery.NewHosts(resolve, log, node.Spawn, a.markOutdated)
+	node.Confirm = a.hosts.Lookup
 	return a
 }
 

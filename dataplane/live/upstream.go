@@ -64,7 +64,7 @@ type UpstreamState struct {
 // newUpstream returns the live upstream of a service. What has not changed since previous,
 // the same upstream of the previous table or nil, is kept.
 func (p *Planner) newUpstream(service *routetable.Service, previous *Upstream) *Upstream {
-	if p.addresses.hasCurrentPlaces(previous, service) && (!usesSecrets(service) || previous.fits(service)) {
+	if p.addresses.hasCurrentPlaces(previous, service) && (!usesSecretsOrFiles(service) || previous.fits(service)) {
 		return previous
 	}
 	places, sources := p.addresses.places(service, previous)
@@ -91,9 +91,9 @@ func (p *Planner) newUpstream(service *routetable.Service, previous *Upstream) *
 	return u
 }
 
-// usesSecrets reports whether the endpoints of a service must be replaced when a secret changes.
-func usesSecrets(service *routetable.Service) bool {
-	return endpoint.NamesSecrets(service.TLS) || service.Spec.Credentials != nil
+// usesSecretsOrFiles reports whether the endpoints of a service must be replaced when a secret or a TLS file changes.
+func usesSecretsOrFiles(service *routetable.Service) bool {
+	return service.TLS.CA != "" || service.TLS.Cert != "" || service.Spec.Credentials != nil
 }
 
 // fits reports whether all endpoints can be kept.
