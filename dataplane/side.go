@@ -147,6 +147,7 @@ func (p *subrequest) findRule(from *exchange.Exchange) *routetable.Rule {
 	x.Client = from.Client
 	hit, _ := from.Table.Compiled.Match(&routetable.Request{
 		Listener: from.Scratch.Match.Listener, // differs from x.Listener if a proxy has ended TLS
+		HTTPS:    from.HTTPS,
 		Method:   x.Method,
 		Host:     x.Host,
 		Path:     x.Path,

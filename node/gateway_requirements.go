@@ -73,9 +73,13 @@ func (r *requirements) lacks(rules []*routetable.Rule, upstreams []*routetable.S
 	return append(own, r.features.lacks(rules)...)
 }
 
-// listenerNames returns the listeners of this node's settings, and those of the route table for any node.
+// listenerNames returns the listeners of this node's settings, and those of the route table for any node. A node behind
+// a proxy serves the routes for https without that listener, because the proxy can end TLS.
 func (r *requirements) listenerNames() []string {
 	names := r.self.Config.Listen.Names()
+	if live := r.self.Live.Load(); len(live.TrustedProxies) > 0 || len(live.ProxyProtocol) > 0 {
+		names = append(names, "https")
+	}
 	for _, l := range r.routes.Store().Table().Listeners() {
 		names = append(names, l.Name)
 	}

@@ -76,6 +76,7 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 	c.index = t.index.Update(conditionsOf(c.rules), conditionsOf(changed), older)
 	c.tcp = indexTCP(c.rules, o.Listeners)
 	c.queryKeys = queryKeysOf(c.rules)
+	c.hasHTTPSOnlyRules = slices.ContainsFunc(c.rules, (*Rule).isHTTPSOnly)
 	return c.Table
 }
 

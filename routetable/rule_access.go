@@ -4,6 +4,8 @@ import (
 	"net/netip"
 
 	"github.com/gaissmai/bart"
+
+	"github.com/meshgw/meshgw/internal/clientaddr"
 )
 
 // prefixSet hides bart.Lite. If a field had that type, every package that can reach the field would compile bart's
@@ -19,8 +21,12 @@ type AccessRule struct {
 	allow, deny prefixSet // nil = not set
 }
 
-// Admits reports whether requests from ip are accepted. It does not allocate.
+// Admits reports whether requests from ip are accepted. An unknown client, whose address is "::", passes neither an
+// allow list nor a deny list. It does not allocate.
 func (a *AccessRule) Admits(ip netip.Addr) bool {
+	if ip == clientaddr.Unknown() {
+		return a.allow == nil && a.deny == nil
+	}
 	if a.deny != nil && a.deny.Lookup(ip) {
 		return false
 	}

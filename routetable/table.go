@@ -34,6 +34,8 @@ type Table struct {
 	tenantBy       tenantIndex
 	queryKeys      map[string]bool // the query parameters from which rules read API keys
 	index          match.Index[Rule]
+
+	hasHTTPSOnlyRules bool // without such rules, a request behind a proxy that ends TLS is matched only once
 }
 
 // Rules returns all rules, sorted by name.

@@ -20,6 +20,9 @@ type Request struct {
 	// SentPath is the path as the upstream gets it. ProtectedPath needs it, because an escaped semicolon does not begin a
 	// parameter. If it is nil, every semicolon in Path begins a parameter.
 	SentPath []byte
+
+	// HTTPS says that the client uses HTTPS. It matters only on the listener http, where a proxy in front has ended TLS.
+	HTTPS bool
 }
 
 // Fields gives access to headers and query parameters. Returned values are valid only
@@ -45,9 +48,24 @@ type Hit struct {
 // API. Hosts: exact, then the longest wildcard, then any. Then the highest Precedence. Paths: exact, then patterns, then
 // the longest prefix. Then: a method condition, the most headers, the most query
 // parameters, the most cookies, the narrowest client networks, excluded paths, the earliest Created or else the oldest stamp, the name, the order within the route. It does not allocate.
+//
+// If a proxy has ended TLS, the request is first matched as if it had arrived on the listener https. The route that wins
+// there serves it if that route lists https but not http.
 func (t *Table) Match(r *Request) (Hit, bool) {
+	if r.HTTPS && t.hasHTTPSOnlyRules && r.Listener == "http" {
+		secure := r.forMatch()
+		secure.Listener = "https"
+		if rule, prefix := t.index.Find(secure); rule != nil && rule.isHTTPSOnly() {
+			return Hit{rule, prefix}, true
+		}
+	}
 	rule, prefix := t.index.Find(r.forMatch())
 	return Hit{rule, prefix}, rule != nil
+}
+
+// isHTTPSOnly reports whether the route lists the listener https, but not the listener http.
+func (r *Rule) isHTTPSOnly() bool {
+	return slices.Contains(r.Spec.Listeners, "https") && !slices.Contains(r.Spec.Listeners, "http")
 }
 
 func (r *Request) forMatch() *match.Request {

@@ -13,6 +13,7 @@ import (
 func (m *Matcher) MatchCORS(x *exchange.Exchange) {
 	x.Scratch.Match = routetable.Request{
 		Listener: x.Listener,
+		HTTPS:    x.HTTPS,
 		Method:   x.Method,
 		Host:     x.Host,
 		Path:     x.Path,

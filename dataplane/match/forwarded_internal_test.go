@@ -11,8 +11,8 @@ import (
 	"github.com/meshgw/meshgw/dataplane/message"
 )
 
-// Who a client is said to be is the peer, or stands in the list with nobody but
-// trusted proxies behind it, and what is sent on of that is one line of each field.
+// The client is the peer, is unknown, or is an entry with only trusted proxies to its right. The upstream gets one line
+// of each header.
 func FuzzForwardedFor(f *testing.F) {
 	for _, s := range []string{"192.0.2.7", "1.2.3.4, 10.0.0.2", "[2001:db8::1]:80,10.0.0.2:81", ",, 10.0.0.2 ,", "unknown, 10.0.0.2", "::ffff:10.0.0.2", "fe80::1%a\tb"} {
 		f.Add(s, "10.9.9.9")
@@ -27,11 +27,13 @@ func FuzzForwardedFor(f *testing.F) {
 		want := x.Peer
 		hops := strings.Split(string(fields[0].Value)+","+string(fields[1].Value), ",")
 		for i := len(hops) - 1; i >= 0 && id.IsTrustedProxy(want); i-- {
-			if strings.TrimSpace(hops[i]) == "" && ((i == len(hops)-1 && len(fields[1].Value) == 0) || (i == 0 && len(fields[0].Value) == 0)) {
-				continue // an empty field
+			beginsField := i == 0 || i == bytes.Count(fields[0].Value, []byte(","))+1
+			if hops[i] == "" && beginsField {
+				continue // an empty field, or a leading comma
 			}
 			ip, ok := parseForwardedAddr([]byte(strings.Trim(hops[i], " \t")))
 			if !ok {
+				want = netip.IPv6Unspecified()
 				break
 			}
 			want = ip

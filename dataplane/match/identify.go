@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/x509"
 	"net/netip"
+	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
@@ -24,6 +25,8 @@ type Identifier struct {
 	Via          []byte // this node's name in Via
 	SampledBelow uint64 // traces started by this node are sampled if their id is below this
 	Log          zerolog.Logger
+
+	warnedAt atomic.Int64 // when an unreadable entry of X-Forwarded-For was last logged, in Unix nanoseconds
 }
 
 // Identify determines the client's address and the ids of the request.

@@ -40,6 +40,7 @@ func (m *Matcher) match(x *exchange.Exchange) bool {
 	request := &x.Scratch.Match
 	*request = routetable.Request{
 		Listener: x.Listener,
+		HTTPS:    x.HTTPS,
 		Method:   x.Method,
 		Host:     x.Host,
 		Path:     x.Path,

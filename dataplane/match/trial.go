@@ -32,6 +32,7 @@ func (m *Matcher) chooseForTrial(x *exchange.Exchange) {
 	t := p.Trial
 	x.Scratch.Match = routetable.Request{
 		Listener: x.Listener,
+		HTTPS:    x.HTTPS,
 		Method:   x.Method,
 		Host:     x.Host,
 		Path:     x.Path,

@@ -3,6 +3,8 @@ package match
 import (
 	"net/netip"
 	"slices"
+
+	"github.com/meshgw/meshgw/internal/clientaddr"
 )
 
 // clientOf returns the client's address, which is invalid if fields do not know it. The address is not a field of
@@ -19,8 +21,7 @@ func hasClient(fields Fields, networks []netip.Prefix) bool {
 	if len(networks) == 0 {
 		return true
 	}
-	client := clientOf(fields)
-	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(client) })
+	return clientaddr.IsIn(networks, clientOf(fields))
 }
 
 // clientBreadth returns the number of host bits in the widest network that c accepts. Conditions that accept every

@@ -192,3 +192,18 @@ func TestAPublicSuffixIsRejectedAsTheCookieDomain(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLoginPathFindsTheRouteBehindAProxyThatEndsTLS(t *testing.T) {
+	const other = `- {name: all, upstream: up, match: [{path: /other}], auth: [{login: {issuer: ISSUER, client_id: other, anyone: true}}]}`
+	const wiki = `- {name: wiki, upstream: up, match: [{path: /wiki}], auth: [{login: {issuer: ISSUER, client_id: wiki, anyone: true}}]`
+	for _, routes := range []string{
+		wiki + ", listeners: [https]}",
+		wiki + "}\n- {name: to-https, listeners: [http], precedence: 1, redirect: {scheme: https}}",
+	} {
+		s := newSite(t, "routes:\n"+other+"\n"+routes)
+		location := s.Get("/.meshgw/login?rd=/wiki", "X-Forwarded-Proto: https").Header.Get("Location")
+		if !strings.Contains(location, "client_id=wiki") {
+			t.Errorf("%s\nleads to %s", routes, location)
+		}
+	}
+}

@@ -85,12 +85,19 @@ func methodFor(x *exchange.Exchange, methods []*method, route, path string) *met
 	names := []string{route}
 	request := routetable.Request{
 		Listener: x.Listener,
+		HTTPS:    x.HTTPS,
 		Method:   []byte(http.MethodGet),
 		Host:     x.Host,
 		Path:     routedPath(x, path),
 		Fields:   &x.Scratch.View,
 	}
-	if hit, ok := x.Table.Compiled.Match(&request); ok {
+	hit, ok := x.Table.Compiled.Match(&request)
+	isHTTPSAtProxy := x.HTTPS && x.Listener == "http"
+	if ok && isHTTPSAtProxy && hit.Rule.Redirect != nil {
+		request.Listener = "https" // such a request skips the redirect to HTTPS
+		hit, ok = x.Table.Compiled.Match(&request)
+	}
+	if ok {
 		names = append(names, hit.Rule.Name)
 	}
 	for _, name := range names {

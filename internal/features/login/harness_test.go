@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
+	"net/netip"
 	"net/url"
 	"strings"
 	"sync"
@@ -125,8 +126,9 @@ func (s *site) addNode(name string) *proxytest.Gateway {
 		fmt.Fprintf(w, "user=%s. groups=%s. authorization=%s. cookies=%s. uri=%s.",
 			r.Header.Get("x-user"), r.Header.Get("x-groups"), r.Header.Get("authorization"), r.Header.Get("cookie"), r.RequestURI)
 	})
+	plane := dataplane.Config{Node: name, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
 	return proxytest.Start(s.t, proxytest.Config{
-		Routes: s.routes, Service: service, Now: s.now, Mesh: s.mesh, Plane: dataplane.Config{Node: name}, Log: zerolog.New(&s.log),
+		Routes: s.routes, Service: service, Now: s.now, Mesh: s.mesh, Plane: plane, Log: zerolog.New(&s.log),
 	}, func(host *filter.Host) filter.Feature { return login.New(host, cfg) })
 }
 

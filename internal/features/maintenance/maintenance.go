@@ -13,6 +13,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/internal/clientaddr"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/internal/state/states"
 	"github.com/meshgw/meshgw/routetable"
@@ -46,7 +47,7 @@ func New(node *filter.Host) filter.Feature {
 // gRPC clients get a gRPC status.
 func (s *store) intercept(x *exchange.Exchange) *filter.Response {
 	e := s.index.Load().find(x.Host)
-	if e == nil || exchange.ContainsAddr(e.allow, x.Client) {
+	if e == nil || clientaddr.IsIn(e.allow, x.Client) {
 		return nil
 	}
 	x.Result.Reject(e.rejection)
@@ -56,7 +57,7 @@ func (s *store) intercept(x *exchange.Exchange) *filter.Response {
 // explain describes what intercept does with a request.
 func (s *store) explain(host, _ []byte, client netip.Addr) string {
 	e := s.index.Load().find(host)
-	if e == nil || exchange.ContainsAddr(e.allow, client) {
+	if e == nil || clientaddr.IsIn(e.allow, client) {
 		return ""
 	}
 	text := "the request gets 503, because " + e.shown.Host + " is in maintenance mode"

@@ -176,3 +176,15 @@ func TestMaintenanceDivertsOnlyTheTrafficOfItsHosts(t *testing.T) {
 		t.Errorf("got shop: %t, no route: %t, blog: %t, want all but blog", n.Diverts(shop), n.Diverts(nil), n.Diverts(blog))
 	}
 }
+
+func TestAnUnknownClientIsNoException(t *testing.T) {
+	n := newNode(t)
+	if _, err := n.post("/on", api.MaintenanceRequest{Host: "*", Page: "closed", Allow: []string{"::/0"}}); err != nil {
+		t.Fatal(err)
+	}
+	for client, want := range map[string]string{"2001:db8::7": "", "::": "closed"} {
+		if got := n.page("shop.example.com", client); got != want {
+			t.Errorf("%s: got %q, want %q", client, got, want)
+		}
+	}
+}
