@@ -108,6 +108,8 @@ func (a *access) authenticate(r *http.Request) (Token, *api.Problem) {
 		return shown, nil
 	case isLocal(r) && (!guarded || a.local.Trusted):
 		return Token{Name: "local", Role: RoleWrite}, nil
+	case isProbe(r) && !mayBeRebound(r): // a load balancer on this machine is not local
+		return Token{Name: "probe", Role: RoleRead}, nil
 	// This applies even if open is set, because the request may come from a foreign page in a local browser.
 	case onLoopback(r) && !guarded:
 		return Token{}, api.NewProblem(
@@ -129,8 +131,12 @@ func (a *access) authenticate(r *http.Request) (Token, *api.Problem) {
 
 // isProbe reports whether r is a health probe. Orchestrators have no token, and the
 // response tells little.
-func isProbe(r *http.Request) bool {
-	return isRead(r) && (r.URL.Path == "/healthz" || r.URL.Path == "/readyz")
+func isProbe(r *http.Request) bool { return isRead(r) && isProbePath(r.URL.Path) }
+
+// mayBeRebound reports whether the host of r is a DNS name, which a foreign page could point at this machine.
+func mayBeRebound(r *http.Request) bool {
+	_, err := netip.ParseAddr(hostOf(r.Host))
+	return err != nil && r.Host != "" && !loopbackHost(r.Host)
 }
 
 // isScrape reports whether r requests the metrics.
@@ -148,6 +154,9 @@ func onLoopback(r *http.Request) bool {
 
 // isDirect reports whether r is for a loopback address and did not pass a proxy.
 func isDirect(r *http.Request) bool {
+	if hasProxyHeader(r) {
+		return false
+	}
 	for name := range r.Header {
 		isOfProxy := name == "Via" || name == "Forwarded" || name == "X-Real-Ip"
 		if isOfProxy || strings.HasPrefix(name, "X-Forwarded-") {
@@ -160,12 +169,18 @@ func isDirect(r *http.Request) bool {
 // loopbackHost reports whether the host of hostport is localhost or a loopback address.
 // The port is optional.
 func loopbackHost(hostport string) bool {
-	host, _, err := net.SplitHostPort(hostport)
-	if err != nil {
-		host = strings.Trim(hostport, "[]")
-	}
+	host := hostOf(hostport)
 	ip, err := netip.ParseAddr(host)
 	return strings.EqualFold(host, "localhost") || (err == nil && ip.Unmap().IsLoopback())
+}
+
+// hostOf returns a host without its brackets and its optional port.
+func hostOf(hostport string) string {
+	host, _, err := net.SplitHostPort(hostport)
+	if err != nil {
+		return strings.Trim(hostport, "[]")
+	}
+	return host
 }
 
 // isSameOrigin reports whether r has no Origin, or the one of this listener.

@@ -138,6 +138,7 @@ func New(node Node, routes Routes, tokens Tokens, open bool, metrics prometheus.
 	s.SetTokens(tokens)
 	s.router = newRouter(s.calls(metrics))
 	s.handler = harden(requireAuth(&s.access, s.router, log, audit(log, holdBack(node, s.router.served))))
+	s.handler = probeWithOptions(s.handler)
 	return s
 }
 
@@ -187,6 +188,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	server := &http.Server{
 		Handler:           s,
 		ConnState:         idle.track,
+		ConnContext:       withConn,
 		ReadHeaderTimeout: headerTimeout,
 		WriteTimeout:      maxWait + time.Minute,
 		IdleTimeout:       idleTimeout,

@@ -37,6 +37,8 @@ type FromSettings struct {
 
 	listen func(addr string) (net.Listener, error)
 	now    func() time.Time // wall clock
+	// proxyProtocol returns the networks that send a PROXY header. A reload can change them.
+	proxyProtocol func() []netip.Prefix
 	// certificates has the certificates of all listeners, and forClients only those of the listeners for clients.
 	certificates []*edgetls.Certificates
 	forClients   []*edgetls.Certificates
@@ -50,7 +52,12 @@ type FromSettings struct {
 
 // NewFromSettings returns listeners that are not open yet.
 func NewFromSettings(self *local.Node, tickets *rotating.Keys) *FromSettings {
-	return &FromSettings{listen: self.Listen, now: self.Now, tickets: tickets}
+	return &FromSettings{
+		listen:        self.Listen,
+		now:           self.Now,
+		proxyProtocol: func() []netip.Prefix { return self.Live.Load().ProxyProtocol },
+		tickets:       tickets,
+	}
 }
 
 // Open opens the ports of the settings. automatic is nil if no name gets a certificate by ACME.
@@ -94,6 +101,7 @@ func (l *FromSettings) openAdmin(addr string, files config.AdminTLS) (err error)
 	}
 	l.Bound.Admin = l.Admin.Addr().String()
 	l.Admin = netutil.LimitListener(l.Admin, maxAdminConns) // below TLS, because net/http has to see the TLS connection
+	l.Admin = optionalProxyListener{Listener: l.Admin, networks: l.proxyProtocol}
 	if files.Cert == "" {
 		return nil
 	}
