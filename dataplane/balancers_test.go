@@ -81,7 +81,7 @@ routes:
 	expect("/open", 200)
 	g.Apply(routes + "access: [{name: blocked, deny: [192.0.2.0/24]}]")
 	expect("/open", 403)
-	if got := strings.Count(logged.String(), `"entry":"_hidden"`); got != 1 {
+	if got := strings.Count(logged.String(), `"client":"_hidden"`); got != 1 {
 		t.Errorf("the entry is logged %d times, want once:\n%s", got, logged.String())
 	}
 }

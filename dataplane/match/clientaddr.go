@@ -52,8 +52,8 @@ func (id *Identifier) warnOfUnreadable(x *exchange.Exchange, entry []byte) {
 		return
 	}
 	id.Log.Warn().
-		Stringer("proxy", x.Peer).
-		Bytes("entry", entry[:min(len(entry), maxLoggedEntry)]).
+		Stringer("peer", x.Peer).
+		Str("client", string(entry[:min(len(entry), maxLoggedEntry)])).
 		Msg("the client is unknown and passes no address list, because its entry in X-Forwarded-For is not an address")
 }
 
