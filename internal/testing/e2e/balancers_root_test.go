@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -92,6 +91,7 @@ func TestNodesWorkBehindBalancersThatEndTLS(t *testing.T) {
 		"nginx":                {"nginx", nginxInFront, "", "--trusted-proxies"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			s := startBalancedSite(t, setup)
 			s.checkGuardedRoute()
 			s.checkLogin()
@@ -114,6 +114,7 @@ type balancedSite struct {
 
 func startBalancedSite(t *testing.T, setup balancerSetup) *balancedSite {
 	t.Helper()
+	w := newWorld(t)
 	front := ownAddress(endpointPort)
 	host, _, _ := net.SplitHostPort(front)
 	released := make(chan struct{})
@@ -135,31 +136,24 @@ func startBalancedSite(t *testing.T, setup balancerSetup) *balancedSite {
 	t.Cleanup(app.Close)
 	t.Cleanup(s.releaseSlow)
 
-	dir := t.TempDir()
-	save := func(name, content string) string {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
 	values := []string{
 		"${FRONT}", front,
-		"${PEM}", save("site.pem", string(s.identity.CertPEM())+string(s.identity.KeyPEM())),
+		"${PEM}", w.save("site.pem", append(s.identity.CertPEM(), s.identity.KeyPEM()...)),
 		"${SERVER_OPTIONS}", setup.serverOptions,
 	}
 	for _, name := range []string{"b", "a"} {
 		s.first = nodetest.Start(t, nodetest.Config{
-			Name:   name,
-			Routes: fmt.Sprintf(routesBehindBalancer, app.URL, name, s.provider.URL),
-			Args:   []string{setup.nodeFlag, "127.0.0.1/32", "--drain", "5s", "--shed-cpu", "0"},
+			Program: filepath.Join(w.bin, "meshgw"),
+			Name:    name,
+			Routes:  fmt.Sprintf(routesBehindBalancer, app.URL, name, s.provider.URL),
+			Args:    []string{setup.nodeFlag, "127.0.0.1/32", "--drain", "5s", "--shed-cpu", "0"},
 		})
 		_, adminPort, _ := net.SplitHostPort(s.first.Listen.Admin)
 		variable := "${" + strings.ToUpper(name)
 		values = append(values, variable+"}", s.first.Listen.HTTP, variable+"_ADMIN_PORT}", adminPort)
 	}
-	config := save("balancer.conf", strings.NewReplacer(values...).Replace(setup.config))
-	args := map[string][]string{"haproxy": {"-db", "-f", config}, "nginx": {"-p", dir, "-e", "stderr", "-c", config}}
+	config := w.save("balancer.conf", []byte(strings.NewReplacer(values...).Replace(setup.config)))
+	args := map[string][]string{"haproxy": {"-db", "-f", config}, "nginx": {"-p", w.dir, "-e", "stderr", "-c", config}}
 	nodetest.Run(t, setup.program, exec.Command(setup.program, args[setup.program]...))
 	client := s.clientAt(outsideAddress)
 	poll.NoError(t, "the balancer reaches the first node", func() error {

@@ -17,6 +17,7 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
 	"github.com/meshgw/meshgw/internal/testing/pki"
 	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/internal/testing/programs"
 )
 
 var proxyHeaders = map[string]string{
@@ -76,6 +77,7 @@ func (p adminPort) expectProbes(path string, want int) {
 
 func TestProbesAnswerEveryMethodWithOrWithoutAProxyHeader(t *testing.T) {
 	t.Parallel()
+	program := programs.Build(t, programs.Meshgw)
 	identity := pki.ForHosts(t, "127.0.0.1")
 	pair := filepath.Join(t.TempDir(), "admin.pem")
 	if err := os.WriteFile(pair, append(identity.CertPEM(), identity.KeyPEM()...), 0o600); err != nil {
@@ -88,7 +90,7 @@ func TestProbesAnswerEveryMethodWithOrWithoutAProxyHeader(t *testing.T) {
 			if secure != nil {
 				args = append(args, "--admin-tls-cert", pair, "--admin-tls-key", pair)
 			}
-			node := nodetest.Start(t, nodetest.Config{Routes: "routes: [{name: all, respond: {status: 200}}]", Args: args})
+			node := nodetest.Start(t, nodetest.Config{Program: program, Routes: "routes: [{name: all, respond: {status: 200}}]", Args: args})
 			port := adminPort{t, node.Listen.Admin, secure}
 			stalled := port.dial()
 			fmt.Fprint(stalled, "PROXY TCP4")
@@ -127,13 +129,14 @@ func TestTheAdminPortRefusesAProxyHeaderFromOtherNetworks(t *testing.T) {
 
 func TestRoutesForHTTPSCountAsServedBehindAProxy(t *testing.T) {
 	t.Parallel()
+	program := programs.Build(t, programs.Meshgw)
 	const routes = "routes: [{name: shop, listeners: [https], respond: {status: 200}}]"
 	for flag, isServed := range map[string]bool{"--trusted-proxies": true, "--proxy-protocol": true, "": false} {
 		var args []string
 		if flag != "" {
 			args = []string{flag, "192.0.2.0/24"}
 		}
-		node := nodetest.Start(t, nodetest.Config{Routes: routes, Args: args})
+		node := nodetest.Start(t, nodetest.Config{Program: program, Routes: routes, Args: args})
 		status, err := node.Admin.Status(t.Context())
 		if err != nil {
 			t.Fatal(err)
