@@ -1,4 +1,4 @@
-package listeners_test
+package e2e
 
 import (
 	"bufio"
@@ -17,7 +17,6 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/nodetest"
 	"github.com/meshgw/meshgw/internal/testing/pki"
 	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/programs"
 )
 
 var proxyHeaders = map[string]string{
@@ -27,14 +26,14 @@ var proxyHeaders = map[string]string{
 	"version 2": "\r\n\r\n\x00\r\nQUIT\n\x20\x11\x00\x54" + strings.Repeat("\x00", 12) + "\x04\x00\x45" + strings.Repeat("\x00", 69),
 }
 
-// adminPort sends raw requests to the admin port of a node.
-type adminPort struct {
+// rawAdminPort sends raw requests to the admin port of a node.
+type rawAdminPort struct {
 	t       *testing.T
 	address string
 	tls     *tls.Config // nil for plain HTTP
 }
 
-func (p adminPort) dial() net.Conn {
+func (p rawAdminPort) dial() net.Conn {
 	p.t.Helper()
 	conn, err := net.Dial("tcp", p.address)
 	if err != nil {
@@ -46,7 +45,7 @@ func (p adminPort) dial() net.Conn {
 }
 
 // status sends a PROXY header, and then a request's head without its last line break.
-func (p adminPort) status(proxyHeader, head string) int {
+func (p rawAdminPort) status(proxyHeader, head string) int {
 	p.t.Helper()
 	conn := p.dial()
 	fmt.Fprint(conn, proxyHeader)
@@ -62,7 +61,7 @@ func (p adminPort) status(proxyHeader, head string) int {
 	return response.StatusCode
 }
 
-func (p adminPort) expectProbes(path string, want int) {
+func (p rawAdminPort) expectProbes(path string, want int) {
 	p.t.Helper()
 	for name, header := range proxyHeaders {
 		for _, method := range []string{"GET", "HEAD", "OPTIONS"} {
@@ -77,7 +76,7 @@ func (p adminPort) expectProbes(path string, want int) {
 
 func TestProbesAnswerEveryMethodWithOrWithoutAProxyHeader(t *testing.T) {
 	t.Parallel()
-	program := programs.Build(t, programs.Meshgw)
+	program := filepath.Join(newWorld(t).bin, "meshgw")
 	identity := pki.ForHosts(t, "127.0.0.1")
 	pair := filepath.Join(t.TempDir(), "admin.pem")
 	if err := os.WriteFile(pair, append(identity.CertPEM(), identity.KeyPEM()...), 0o600); err != nil {
@@ -91,7 +90,7 @@ func TestProbesAnswerEveryMethodWithOrWithoutAProxyHeader(t *testing.T) {
 				args = append(args, "--admin-tls-cert", pair, "--admin-tls-key", pair)
 			}
 			node := nodetest.Start(t, nodetest.Config{Program: program, Routes: "routes: [{name: all, respond: {status: 200}}]", Args: args})
-			port := adminPort{t, node.Listen.Admin, secure}
+			port := rawAdminPort{t, node.Listen.Admin, secure}
 			stalled := port.dial()
 			fmt.Fprint(stalled, "PROXY TCP4")
 
@@ -120,8 +119,9 @@ func TestProbesAnswerEveryMethodWithOrWithoutAProxyHeader(t *testing.T) {
 
 func TestTheAdminPortRefusesAProxyHeaderFromOtherNetworks(t *testing.T) {
 	t.Parallel()
-	node := nodetest.Start(t, nodetest.Config{Args: []string{"--proxy-protocol", "192.0.2.0/24"}})
-	port := adminPort{t: t, address: node.Listen.Admin}
+	program := filepath.Join(newWorld(t).bin, "meshgw")
+	node := nodetest.Start(t, nodetest.Config{Program: program, Args: []string{"--proxy-protocol", "192.0.2.0/24"}})
+	port := rawAdminPort{t: t, address: node.Listen.Admin}
 	if got := port.status(proxyHeaders["version 1"], "GET /healthz HTTP/1.0"); got != 400 {
 		t.Errorf("got %d, want 400", got)
 	}
@@ -129,7 +129,7 @@ func TestTheAdminPortRefusesAProxyHeaderFromOtherNetworks(t *testing.T) {
 
 func TestRoutesForHTTPSCountAsServedBehindAProxy(t *testing.T) {
 	t.Parallel()
-	program := programs.Build(t, programs.Meshgw)
+	program := filepath.Join(newWorld(t).bin, "meshgw")
 	const routes = "routes: [{name: shop, listeners: [https], respond: {status: 200}}]"
 	for flag, isServed := range map[string]bool{"--trusted-proxies": true, "--proxy-protocol": true, "": false} {
 		var args []string
