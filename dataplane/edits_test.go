@@ -110,16 +110,16 @@ func TestAClientCannotSupplyASetHeaderByAnotherSpelling(t *testing.T) {
 			"x_user": "guest", "remote.user": "${request.header.x-copied}", "x_copied": "${request.header.x-copied}",
 			"x_request_id": "${request.id}", "content_type": "other",
 		},
-		Remove: []string{"x_kept"},
+		Remove: []string{"x_removed"},
 	}
 	eu, us := pair(t, spec, nil)
-	const request = "GET / HTTP/1.1\r\nHost: a\r\nX-User: root\r\nRemote-User: root\r\nX-Copied: 1\r\nX-Kept: 1\r\nContent-Type: a/b\r\n\r\n"
+	const request = "GET / HTTP/1.1\r\nHost: a\r\nX-User: root\r\nRemote-User: root\r\nX-Copied: 1\r\nX-Removed: 1\r\nContent-Type: a/b\r\n\r\n"
 	for i, g := range []*linked{eu, us} {
 		if a, _, _ := g.dial(t).send(request).answer("GET"); a.StatusCode != 200 {
 			t.Fatalf("got %d", a.StatusCode)
 		}
 		for name, want := range map[string]int{
-			"x-user": 0, "remote-user": 0, "x_user": 1, "remote.user": 1, "x-copied": 1, "x_copied": 1, "x-kept": 1, "x-request-id": 1, "content-type": 1,
+			"x-user": 0, "remote-user": 0, "x_user": 1, "remote.user": 1, "x-copied": 1, "x_copied": 1, "x-removed": 0, "x-request-id": 1, "content-type": 1,
 		} {
 			if got := valuesOf(rec.seen()[i], name); len(got) != want {
 				t.Errorf("gateway %d: %s has the values %q, want %d", i, name, got, want)

@@ -28,7 +28,7 @@ func (a *altServices) announce(x *exchange.Exchange, r *exchange.Response) {
 	if !isOpen || x.Link {
 		return
 	}
-	if x.Rule != nil && decidesAltSvc(x.Rule.Rule) {
+	if x.Rule != nil && decidesAltSvc(x.Rule.Rule, r.Status) {
 		return
 	}
 	value := append(make([]byte, 0, 32), altSvcClear...)
@@ -53,13 +53,13 @@ func portOf(authority []byte) int {
 	return 443
 }
 
-// decidesAltSvc reports whether a route sets or removes Alt-Svc itself.
-func decidesAltSvc(rule *routetable.Rule) bool {
+// decidesAltSvc reports whether a route sets or removes Alt-Svc itself in a response with this status.
+func decidesAltSvc(rule *routetable.Rule, status int) bool {
 	isAltSvc := func(f routetable.Field) bool { return strings.EqualFold(f.Name, altSvc) }
 	if rule.Respond != nil && slices.ContainsFunc(rule.Respond.Headers, isAltSvc) {
 		return true
 	}
-	edit := rule.ResponseHeaders
+	edit := rule.ResponseHeaders.ForStatus(status)
 	if edit == nil {
 		return false
 	}

@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"slices"
+	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/problem"
@@ -180,6 +181,12 @@ func (p proxy) AssignRoute(x *exchange.Exchange, route string) {
 	if rule := x.Table.Compiled.Rule(route); rule != nil {
 		x.Rule = p.server.matcher.Rules.Rule(rule, x.Table)
 	}
+}
+
+func (p proxy) ReleaseUpstream(x *exchange.Exchange) {
+	x.Attempt.Body.Whole() // if the body has arrived, its connection can be reused
+	p.server.forwarder.ReleaseUpstream(x, time.Now(), nil)
+	x.Attempt.Response.Fields = nil
 }
 
 func (p proxy) Draining() bool { return p.server.draining.Load() }

@@ -21,12 +21,14 @@ func (s *Server) AwaitWanted(ctx context.Context) []string {
 	}
 }
 
-// lookAtOnDemand notes which on-demand upstreams are in use, probes the upstreams that are starting, and reports them
-// to AwaitWanted.
+// lookAtOnDemand notes which on-demand upstreams are in use, probes the upstreams that are starting or restarting, and
+// reports the former to AwaitWanted.
 func (s *Server) lookAtOnDemand(now time.Time, table *live.Table) {
 	for _, u := range table.Maintained() {
 		if u.OnDemand != nil {
 			u.LookAtUse(now)
+		}
+		if u.OnDemand != nil || u.RestartWait > 0 {
 			s.regions.ProbeStart(now, u, s.draining.Load())
 		}
 	}

@@ -54,6 +54,9 @@ func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.
 	target.Timeouts.Idle = fetchTimeout
 	x.Rule = &rule
 	x.Target = &target
+	if u.RestartWait > 0 {
+		x.Attempt.StartBy = time.Now() // a client that already has an error must not wait for a restart
+	}
 	x.ReplacedHeaders = live.ReplacedGatewayHeaders(rule.RequestHeaders)
 
 	var response *filter.Response

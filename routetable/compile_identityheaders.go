@@ -36,8 +36,11 @@ func (e *HeaderEdit) withhold(f Field) {
 	}
 }
 
-// withAliases lists the aliases of the headers that e sets. It returns e.
+// withAliases lists the aliases of the headers that e sets or removes. It returns e.
 func (e *HeaderEdit) withAliases() *HeaderEdit {
+	for _, name := range e.Remove {
+		e.addAlias(Field{Name: name})
+	}
 	for _, f := range e.Set {
 		e.addAlias(f)
 	}

@@ -17,7 +17,8 @@ func (c *compiler) compileRoute(route *Route) *Rule {
 		Name:            route.Name,
 		Spec:            route,
 		RequestHeaders:  compileRequestHeaders(route),
-		ResponseHeaders: compileHeaderOps(route.ResponseHeaders),
+		ResponseHeaders: compileResponseHeaders(route.ResponseHeaders, nil),
+		locationEdits:   compileLocationRules(route.ResponseLocation),
 		Allow:           parseCIDRs(route.Allow),
 		Deny:            parseCIDRs(route.Deny),
 		Auth:            compileAuth(route.Auth),
@@ -88,7 +89,7 @@ func (r *Rule) addTargetRules() {
 		}
 		own := *r
 		own.RequestHeaders = r.RequestHeaders.then(compileHeaderOps(s.RequestHeaders))
-		own.ResponseHeaders = r.ResponseHeaders.then(compileHeaderOps(s.ResponseHeaders))
+		own.ResponseHeaders = compileResponseHeaders(r.Spec.ResponseHeaders, s.ResponseHeaders)
 		if own.ResponseHeaders.names("content-encoding") {
 			own.Compress = nil
 		}

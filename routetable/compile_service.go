@@ -51,6 +51,7 @@ func compileUpstream(u *Upstream) *Service {
 		MaxPending:     valueOr(u.MaxPending, defaultMaxPending),
 		Check:          compileHealthCheck(u.HealthCheck),
 		OnDemand:       compileOnDemand(u.OnDemand),
+		RestartWait:    u.restartWait(),
 		KeepAlive:      compileKeepAlive(valueOr(u.KeepAlive, KeepAlive{})),
 	}
 	s.ProxyProtocol, _ = strconv.Atoi(strings.TrimPrefix(u.ProxyProtocol, "v")) // zero without one
@@ -109,6 +110,11 @@ func compileUpstream(u *Upstream) *Service {
 	}
 	s.Attempts, s.RetryOn, s.RetryBudget = compileRetries(u.Retries)
 	return s
+}
+
+// restartWait returns the value of retries.wait.
+func (u *Upstream) restartWait() time.Duration {
+	return time.Duration(valueOr(valueOr(u.Retries, Retries{}).Wait, 0))
 }
 
 func compileKeepAlive(k KeepAlive) time.Duration {

@@ -49,6 +49,9 @@ func blocksOf(top reflect.StructField) []*block {
 				continue
 			}
 			b := &block{path: append(slices.Clone(all[i].path), keyOf(f)), typ: inner}
+			if inner == reflect.TypeFor[routetable.StatusHeaders]() { // the other header changes reject this block
+				b.path = []string{"routes", "response_headers", keyOf(f)}
+			}
 			if first := blockOfType(all, inner); first != nil {
 				first.aliases = append(first.aliases, "`"+b.title()+"`")
 			} else {

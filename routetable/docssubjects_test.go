@@ -25,7 +25,7 @@ func subjects() map[string][]subject {
 			{"Limits and overload", "limits max_body priority"},
 			{"Changing requests", "rewrite request_headers underscores_in_headers webdav_destination"},
 			{"Forwarding", "timeouts retries buffer_body upgrade mirror mirrors"},
-			{"Changing and caching responses", "response_headers response_cookies compress cache error_pages"},
+			{"Changing and caching responses", "response_headers response_cookies response_location accel_redirect compress cache error_pages"},
 			{"Logging", "access_log"},
 		},
 		"Upstream": {

@@ -51,7 +51,9 @@ type Rule struct {
 	template        *pathTemplate
 	urlTemplate     *urlTemplate // nil unless the rewrite or redirect has placeholders or a query
 	RequestHeaders  *HeaderEdit  // nil = no changes
-	ResponseHeaders *HeaderEdit
+	ResponseHeaders *HeaderEdit  // a response gets the changes of ResponseHeaders.ForStatus
+
+	locationEdits []locationEdit
 
 	ResponseCookies      []CookieRule
 	UnderscoresInHeaders bool
@@ -134,9 +136,14 @@ type HeaderEdit struct {
 	Set, Add []Field
 	Remove   []string
 
-	// Aliases are the spellings with dashes of names such as x_user that the edit sets. Many servers read both spellings as
-	// one header, so a client must not supply them. The gateway and auth services may. Responses are not affected.
+	// Aliases are the spellings with dashes of names such as x_user that the edit sets or removes. Many servers read both
+	// spellings as one header, so a client must not supply them. The gateway and auth services may. Responses are not affected.
 	Aliases []string
+
+	// SetIfAbsent has the headers that a response gets if it lacks them after the other changes. It is sorted by name.
+	SetIfAbsent []Field
+
+	byStatus []statusEdit
 }
 
 // Response is a fixed response.

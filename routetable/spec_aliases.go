@@ -16,6 +16,8 @@ type (
 	FeatureBytes = values.Bytes
 	// Files serves static files from a directory.
 	Files = filesspec.Files
+	// AccelRedirect sends the files that an upstream names in X-Accel-Redirect.
+	AccelRedirect = filesspec.AccelRedirect
 	// Cache stores the responses of a route's upstream.
 	Cache = cachespec.Cache
 	// Login logs users in at an OpenID Connect provider.

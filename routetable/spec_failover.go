@@ -25,9 +25,9 @@ type Failover struct {
 	ErrorPercent *int `json:"error_percent,omitempty"`
 }
 
-// HealthCheck configures active health checks of each endpoint. Set either `path` for an HTTP check or `grpc` for the
-// gRPC health protocol. With the protocol `tcp`, a check without `path` opens a connection, and can
-// then send a text and expect an answer.
+// HealthCheck configures active health checks of each endpoint. Set `path` for an HTTP check, or `grpc` for the gRPC
+// health protocol. A check with neither key only opens a connection. With the protocol `tcp`, such a check can then
+// send a text and expect an answer.
 type HealthCheck struct {
 	// Headers and Statuses are pointers so that two HealthChecks can be compared with ==.
 
@@ -87,8 +87,8 @@ type HealthCheck struct {
 	// Allowed: up to 8 KiB.
 	Send string `json:"send,omitempty"`
 
-	// A text that must occur in the first 64 KiB of the response body, or of the answer to a check without `path`. The
-	// comparison is case-sensitive.
+	// A text that must occur in the first 64 KiB of the response body, or of the answer to a TCP upstream's check
+	// without `path`. The comparison is case-sensitive.
 	// Allowed: up to 8 KiB.
 	Expect string `json:"expect,omitempty"`
 }
@@ -177,4 +177,10 @@ type Retries struct {
 	// Allowed: `0` to `100`.
 	// Default: `20`.
 	BudgetPercent *int `json:"budget_percent,omitempty"`
+
+	// How long a request waits if no endpoint accepts connections, as during a restart. Only a request that has reached
+	// no endpoint waits, and the timeouts do not include the wait. Only an upstream without `on_demand` can set it.
+	// Allowed: up to `1m`.
+	// Default: `0s`, so the request gets an error at once.
+	Wait *Duration `json:"wait,omitempty"`
 }

@@ -189,6 +189,14 @@ type Route struct {
 	// tenant. Only a route with this key accepts the API keys of stored tenants.
 	// Default: all requests, but no stored tenants.
 	Plans []string `json:"plans,omitzero"`
+
+	// Replaces the beginning of the Location header in the upstream's responses. The first rule that matches applies.
+	ResponseLocation []LocationRule `json:"response_location,omitempty"`
+
+	// Sends the file that the upstream names in the header X-Accel-Redirect, instead of the upstream's response. It
+	// requires `upstream` or `split`, and cannot be combined with `cache`.
+	// Default: the header is passed on to the client.
+	AccelRedirect *AccelRedirect `json:"accel_redirect,omitempty"`
 }
 
 // AccessLog changes what the access log shows of a route's requests. It does not affect metrics, traces or

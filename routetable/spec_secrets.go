@@ -233,6 +233,10 @@ func secretOps(at string, ops *HeaderOps, replace func(field, value string) stri
 	if ops != nil {
 		secretHeaders(at+".set", ops.Set, replace)
 		secretHeaders(at+".add", ops.Add, replace)
+		secretHeaders(at+".set_if_absent", ops.SetIfAbsent, replace)
+		for i := range ops.ByStatus {
+			secretOps(check.Element(at+".by_status", i), ops.ByStatus[i].ops(), replace)
+		}
 	}
 }
 

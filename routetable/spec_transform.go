@@ -76,6 +76,40 @@ type HeaderOps struct {
 	// The names of the headers to remove. They are removed before `set` and `add` apply. If the file's `defaults` set or
 	// add such a header, the route does not inherit it.
 	Remove []string `json:"remove,omitempty"`
+
+	// Further changes that depend on the status that the client gets. The first block that lists the status applies,
+	// after `remove`, `set` and `add`. Only a route's `response_headers` can have this key.
+	ByStatus []StatusHeaders `json:"by_status,omitempty"`
+
+	// The headers to supply if the response lacks them after all other changes, by name. A response with status 304 does
+	// not get them. Only a route's `response_headers` can have this key.
+	SetIfAbsent map[string]string `json:"set_if_absent,omitempty"`
+}
+
+// StatusHeaders changes the headers of the responses that have certain statuses. It cannot change Content-Encoding.
+type StatusHeaders struct {
+	// The statuses to which the block applies.
+	// Allowed: statuses, classes or ranges, such as `200`, `2xx` or `200-299`.
+	Statuses []string `json:"statuses"`
+
+	// The headers to set, by name. Each value replaces the existing values of that header.
+	Set map[string]string `json:"set,omitempty"`
+
+	// The headers to add, by name. The existing values are kept.
+	Add map[string]string `json:"add,omitempty"`
+
+	// The names of the headers to remove. They are removed before `set` and `add` apply.
+	Remove []string `json:"remove,omitempty"`
+}
+
+// LocationRule replaces the beginning of a Location header. Both texts are a path, a URL, or a scheme such as `http://`.
+// They can contain `${request.scheme}`, `${request.host}`, `${request.port}` and `${request.authority}`.
+type LocationRule struct {
+	// The beginning to replace. Unless it ends in a slash, it matches only before `/`, `?`, `#` or the end.
+	From string `json:"from"`
+
+	// The new beginning. It must end in a slash if `from` does.
+	To string `json:"to"`
 }
 
 // Compress compresses responses for clients that accept it. Server-sent events and gRPC responses are never

@@ -48,6 +48,8 @@ type Service struct {
 
 	OnDemand *OnDemandRule // nil = the endpoints run all the time
 
+	RestartWait time.Duration // how long a request waits if no endpoint accepts connections; zero means not at all
+
 	ProxyProtocol int // version of the PROXY header that begins each connection; zero means none
 
 	// urls are the sorted URLs of Endpoints.

@@ -48,6 +48,8 @@ const (
 	TenantPlan // empty if the request has no tenant, or the tenant has no plan
 
 	TenantKeyName // empty unless the API key of a stored tenant has identified the client
+
+	RequestSubdomain // the part of the host that the route's wildcard has matched
 )
 
 const (
@@ -63,6 +65,7 @@ func variables() []string {
 		"error.status", "error.reason", headerPlaceholder + "NAME", "request.port", "request.uri",
 		"client.cert.verify", "client.cert.subject", "client.cert.issuer", "client.cert.serial", "client.cert.pem",
 		claimPlaceholder + "NAME", "request.authority", parameterPlaceholder + "NAME", "tenant.plan", "tenant.key_name",
+		"request.subdomain",
 	}
 }
 

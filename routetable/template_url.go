@@ -33,7 +33,7 @@ func pathVariables() []string {
 		"request.id", "request.method", "request.scheme", "request.host", "request.port", "request.path",
 		headerPlaceholder + "NAME", parameterPlaceholder + "NAME",
 		"client.ip", "tenant.name", "tenant.plan", "route.name", "node.name", "node.region", claimPlaceholder + "NAME",
-		"tenant.key_name",
+		"tenant.key_name", "request.subdomain",
 	}
 }
 

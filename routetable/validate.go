@@ -115,6 +115,8 @@ type validator struct {
 	object   string   // such as route/orders
 	ignored  []string // the names of the warnings that the object silences
 
+	hasSubdomain bool // the current route can use ${request.subdomain}
+
 	maxReported int    // maximum number of problems per severity; 0 = all
 	reported    [2]int // number of problems by severity
 }
@@ -247,8 +249,16 @@ func namesOf(choices []choice, separator string) string {
 	return strings.Join(names, separator)
 }
 
-func (v *validator) placeholders(field, text string, allowed []string) {
-	if _, _, err := parseTemplate(text, allowed); err != nil {
+// placeholders checks the placeholders in a text, and reports whether they are valid.
+func (v *validator) placeholders(field, text string, allowed []string) bool {
+	parts, _, err := parseTemplate(text, allowed)
+	switch {
+	case err != nil:
 		v.errorf(field, "%v", err)
+	case !v.hasSubdomain && slices.Contains(parts, Part{Variable: RequestSubdomain}):
+		v.errorf(field, `${request.subdomain} needs a route with hosts that all begin with "*.", such as *.example.com`)
+	default:
+		return true
 	}
+	return false
 }

@@ -10,14 +10,7 @@ import (
 
 // action checks that a route has exactly one action.
 func (v *validator) action(r *Route) {
-	v.oneOf("", routeFeatures.appendActions([]choice{
-		{"upstream", r.Upstream != ""},
-		{"split", r.Split != nil},
-		{"redirect", r.Redirect != nil},
-		{"respond", r.Respond != nil},
-		{"rate_limits", r.RateLimits},
-		{"gather", r.Gather != nil},
-	}, r)...)
+	v.oneOf("", r.actions()...)
 	v.features(r)
 	v.rateLimits(r)
 	v.gather(r)

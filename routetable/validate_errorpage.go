@@ -26,6 +26,8 @@ func (v *validator) errorPages(r *Route) {
 	keywords := errorPageKeywords()
 	if r.Files != nil {
 		keywords = append(keywords, "404", "405", "500")
+	} else if r.AccelRedirect != nil {
+		keywords = append(keywords, "404", "500")
 	}
 	if !v.Bounded("error_pages", len(pages)) {
 		return

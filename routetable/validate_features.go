@@ -19,6 +19,7 @@ func (v *validator) features(r *Route) {
 	v.cache(r)
 	v.cookieDomains(r)
 	v.files(r)
+	v.accelRedirect(r)
 	v.ineffectiveKeys(r)
 	v.escapedInClasses(r)
 	for _, action := range routeFeatures.appendActions(nil, r) {
@@ -30,15 +31,9 @@ func (v *validator) features(r *Route) {
 
 // rejectForwardingKeys reports the keys that have no effect, because the route's action forwards no request.
 func (v *validator) rejectForwardingKeys(r *Route, action, reason string) {
-	for _, other := range []choice{
-		{"rewrite", r.Rewrite != nil},
-		{"request_headers", r.RequestHeaders != nil},
-		{"timeouts", r.Timeouts != nil},
-		{"retries", r.Retries != nil},
-		{"buffer_body", r.BufferBody != 0},
-	} {
-		if other.isSet {
-			v.errorf(other.name, "cannot be combined with %s: %s", action, reason)
+	for _, key := range r.forwardingKeys() {
+		if key.isSet && !key.hasOwnError {
+			v.errorf(key.name, "cannot be combined with %s: %s", action, reason)
 		}
 	}
 }

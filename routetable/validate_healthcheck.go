@@ -37,8 +37,10 @@ func (v *validator) healthCheck(u *Upstream) {
 		return
 	case h.GRPC != nil:
 		v.grpcCheck(u)
-	case h.Path != "" || u.Protocol != protocolTCP:
+	case h.Path != "":
 		v.checkedPath(h.Path)
+	default:
+		v.connectionCheck(u)
 	}
 	if h.Host != "" {
 		v.HostPort("health_check.host", h.Host)
@@ -53,7 +55,8 @@ func (v *validator) healthCheck(u *Upstream) {
 		})
 	}
 	if h.Statuses != nil {
-		v.checkStatuses(*h.Statuses)
+		v.NotEmpty("health_check.statuses", *h.Statuses)
+		v.statuses("health_check.statuses", *h.Statuses)
 	}
 	v.checkTexts(u)
 	all := compileHealthCheck(h)
@@ -119,12 +122,23 @@ func (v *validator) checkTexts(u *Upstream) {
 	}
 }
 
-func (v *validator) checkStatuses(statuses []string) {
-	v.NotEmpty("health_check.statuses", statuses)
+// connectionCheck rejects the keys of an HTTP request in a check that only opens a connection. checkTexts handles send.
+func (v *validator) connectionCheck(u *Upstream) {
+	allowed := []string{"interval", "timeout", "unhealthy_after", "healthy_after", "port", "strict", "tls", "send"}
+	if u.Protocol == protocolTCP {
+		allowed = append(allowed, "expect")
+	}
+	for _, key := range keysExcept("health_check.", u.HealthCheck, allowed...) {
+		v.errorf(key, "needs health_check.path: without a path, the check sends no HTTP request")
+	}
+}
+
+// statuses checks a list of statuses, classes and ranges.
+func (v *validator) statuses(list string, statuses []string) {
 	for i, status := range statuses {
 		if _, _, ok := check.Statuses(status); !ok {
 			v.errorf(
-				check.Element("health_check.statuses", i),
+				check.Element(list, i),
 				"expected a status, a class or a range, such as 200, 2xx or 200-299, got %q",
 				status,
 			)

@@ -2,7 +2,6 @@ package routetable
 
 import (
 	"cmp"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 )
 
 func (v *validator) route(r *Route) {
+	v.hasSubdomain = r.hasOnlyWildcardHosts()
 	v.hosts("hosts", r.Hosts)
 	if v.Bounded("match", len(r.Match)) {
 		for i := range r.Match {
@@ -42,7 +42,8 @@ func (v *validator) route(r *Route) {
 	v.rewrite(r)
 	v.foreignTargets(r)
 	v.headerOps("request_headers", r.RequestHeaders)
-	v.headerOps("response_headers", r.ResponseHeaders)
+	v.responseHeaders(r)
+	v.responseLocation(r.ResponseLocation)
 	v.responseCookies(r.ResponseCookies)
 	v.cidrs("allow", r.Allow)
 	v.cidrs("deny", r.Deny)
@@ -83,6 +84,12 @@ func (v *validator) route(r *Route) {
 		v.errorf(
 			"retries.budget_percent",
 			"only upstreams have a retry budget, which all their routes share: set it on the upstream",
+		)
+	}
+	if r.Retries != nil && r.Retries.Wait != nil {
+		v.errorf(
+			"retries.wait",
+			"requests wait in the queue of an upstream, which all its routes share: set it on the upstream",
 		)
 	}
 	if r.MaxBody != nil && *r.MaxBody < 0 {
@@ -364,73 +371,6 @@ func (v *validator) conditions(at string, list []NameValue, headers bool) {
 func (v *validator) exactCase(field string, nv NameValue) {
 	if nv.IgnoreCase {
 		v.errorf(field+".ignore_case", "ignore_case is supported only for headers")
-	}
-}
-
-func (v *validator) headerOps(at string, ops *HeaderOps) {
-	switch {
-	case ops == nil:
-	case strings.HasSuffix(at, "request_headers"):
-		v.headerOpsWith(at, ops, requestHeaderVariables())
-	default:
-		v.headerOpsWith(at, ops, responseHeaderVariables())
-	}
-}
-
-func (v *validator) headerOpsWith(at string, ops *HeaderOps, variables []string) {
-	if ops == nil {
-		return
-	}
-	check := func(field, name, value string) {
-		if strings.HasSuffix(at, "request_headers") && strings.EqualFold(name, "expect") {
-			v.errorf(
-				field,
-				"cannot be set: only the client can wait for 100 Continue. With remove: [expect] the gateway sends it",
-			)
-		}
-		v.changeableHeader(field, name)
-		v.placeholders(field, value, variables)
-		v.foreignVariables(field, value, variables)
-	}
-	v.headerValues(at+".set", ops.Set, check)
-	v.headerValues(at+".add", ops.Add, check)
-	for field, name := range v.Each(at+".remove", ops.Remove) {
-		v.changeableHeader(field, name)
-		v.foreignHeaderName(field, name)
-	}
-}
-
-// changeableHeader rejects headers that only the gateway may set, such as those that frame the
-// message.
-func (v *validator) changeableHeader(field, name string) {
-	switch strings.ToLower(name) {
-	case "host":
-		v.errorf(field, "the Host header is set by rewrite.host")
-	case "connection", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade",
-		"content-length":
-		v.errorf(field, "%s cannot be changed: the gateway sets it itself", strings.ToLower(name))
-	case "x-meshgw-link":
-		v.errorf(field, "x-meshgw-link cannot be changed: only gateways send it to each other")
-	default:
-		v.HeaderName(field, name)
-	}
-}
-
-// headerValues checks headers that the gateway sends. check has what else must hold for each.
-func (v *validator) headerValues(at string, values map[string]string, check func(field, name, value string)) {
-	if !v.Bounded(at, len(values)) {
-		return
-	}
-	seen := map[string]bool{}
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		field := at + "." + name
-		lower := strings.ToLower(name)
-		check(field, name, values[name])
-		v.HeaderValue(field, values[name])
-		if seen[lower] {
-			v.errorf(field, "duplicate header %s: names differ only in upper and lower case", name)
-		}
-		seen[lower] = true
 	}
 }
 

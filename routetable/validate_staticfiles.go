@@ -22,6 +22,20 @@ func (v *validator) files(r *Route) {
 	}
 }
 
+// accelRedirect checks how accel_redirect fits the other keys of a route.
+func (v *validator) accelRedirect(r *Route) {
+	switch {
+	case r.AccelRedirect == nil:
+	case r.Upstream == "" && len(r.Split) == 0:
+		v.errorf("accel_redirect", "needs upstream or split, whose responses name the files")
+	case r.Cache != nil:
+		v.errorf(
+			"accel_redirect",
+			"cannot be combined with cache, which would store the upstream's empty response instead of the file",
+		)
+	}
+}
+
 func isPageForMissingFiles(p ErrorPage) bool {
 	matches := func(word string) bool { return word == "404" || word == "4xx" || word == "file_not_found" }
 	return p.isForGateway() && (len(p.On) == 0 || slices.ContainsFunc(p.On, matches))

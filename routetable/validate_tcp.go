@@ -242,13 +242,6 @@ func (v *validator) tcpUpstream(u *Upstream) {
 		v.errorf("tls.alpn", "expected a protocol name of 1 to %d bytes, such as postgresql", maxALPN)
 	}
 	v.tcpKeepAlive(valueOr(u.TCPKeepAlive, TCPKeepAlive{}))
-	if check.Path == "" && check.GRPC == nil {
-		requestKeys := keysExcept("health_check.", &check,
-			"interval", "timeout", "unhealthy_after", "healthy_after", "port", "strict", "tls", "send", "expect")
-		for _, key := range requestKeys {
-			v.errorf(key, "needs health_check.path: without a path, the check sends no HTTP request")
-		}
-	}
 }
 
 // tcpKeepAlive checks that the kernel accepts the values.

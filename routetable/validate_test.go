@@ -59,7 +59,7 @@ func TestValidateFindsEachMistake(t *testing.T) {
 		{upstream("health_check: {path: healthz}"), "health_check.path (upstream/u): expected a path that begins with /, without // or dot segments and with or without a query, got \"healthz\""},
 		{upstream("health_check: {path: '/healthz?a b'}"), "with or without a query, got \"/healthz?a b\""},
 		{upstream("health_check: {path: /h, timeout: 3s}"), "3s is longer than the interval, 2s"},
-		{upstream("health_check: {interval: 2s}"), "expected a path that begins with /"},
+		{upstream("health_check: {path: healthz}"), "expected a path that begins with /"},
 		{upstream("protocol: h2c, health_check: {path: /h, grpc: {}}"), "expected path or grpc, got both"},
 		{upstream("health_check: {grpc: {service: a.B}}"), "needs an upstream with protocol h2c or h2"},
 		{upstream("health_check: {path: /h, host: 'http://a'}"), "health_check.host (upstream/u): expected a host with or without a port"},

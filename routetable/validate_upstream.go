@@ -45,6 +45,7 @@ func (v *validator) upstream(u *Upstream) {
 		)
 	}
 	v.retries(u.Retries)
+	v.restartWait(u)
 	v.OptionalRange("max_connections", int64(u.MaxConnections), 1_000_000)
 	if u.MaxPending != nil {
 		v.Range("max_pending", int64(*u.MaxPending), 0, 1_000_000)
@@ -426,5 +427,15 @@ func (v *validator) retries(r *Retries) {
 		if _, known := retryOn(word); !known {
 			v.errorf(field, "expected %s, got %q", retryKeywords, word)
 		}
+	}
+}
+
+// restartWait checks retries.wait. tcpUpstream rejects retries for the protocol tcp.
+func (v *validator) restartWait(u *Upstream) {
+	const field = "retries.wait"
+	wait := u.restartWait()
+	v.maxDuration(field, wait, time.Minute)
+	if wait > 0 && u.OnDemand != nil {
+		v.errorf(field, "cannot be combined with on_demand, which has its own wait: remove the key, or set it to 0s")
 	}
 }

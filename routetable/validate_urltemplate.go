@@ -25,11 +25,11 @@ func (v *validator) urlPieces(field string, r *Route, text string, variables []s
 		v.errorf(field, "expected at most %d bytes, got %d", check.MaxText, len(text))
 		return "", false
 	}
-	pieces, err := parsePieces(text, allowedAt(field, variables))
-	if err != nil {
-		v.errorf(field, "%v", err)
+	variables = allowedAt(field, variables)
+	if !v.placeholders(field, text, variables) {
 		return "", false
 	}
+	pieces, _ := parsePieces(text, variables)
 	var b strings.Builder
 	var groups []int
 	for _, p := range pieces {

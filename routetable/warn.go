@@ -12,6 +12,7 @@ type warning string
 
 const (
 	warnBypassed         warning = "bypassed"
+	warnCacheableErrors  warning = "cacheable-errors"
 	warnCORSAnyOrigin    warning = "cors-any-origin"
 	warnDeniesAll        warning = "denies-all"
 	warnDuplicate        warning = "duplicate"
@@ -40,6 +41,7 @@ const (
 func allWarnings() []warning {
 	return []warning{
 		warnBypassed,
+		warnCacheableErrors,
 		warnCORSAnyOrigin,
 		warnDeniesAll,
 		warnDuplicate,

@@ -2,7 +2,6 @@ package routetable
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/meshgw/meshgw/routetable/check"
 )
@@ -14,8 +13,8 @@ func (v *validator) ineffectiveKeys(r *Route) {
 	isProxied := len(r.upstreams()) > 0
 	acceptsKeys := r.Respond != nil || r.Redirect != nil || r.Split != nil // the other actions reject these keys
 	if !isProxied && acceptsKeys {
-		for _, key := range forwardingKeys(r) {
-			if key.isSet {
+		for _, key := range r.forwardingKeys() {
+			if key.isSet && !key.hasOwnError {
 				v.warnf(warnNoEffect, key.name, noUpstream)
 			}
 		}
@@ -40,37 +39,6 @@ func (v *validator) ineffectiveKeys(r *Route) {
 		v.warnf(warnNoEffect, "compress", "has no effect, because response_headers sets or removes Content-Encoding")
 	}
 	v.sharedAuthorization(r)
-}
-
-// forwardingKeys returns the keys that only concern requests to an upstream.
-func forwardingKeys(r *Route) []choice {
-	keys := []choice{
-		{"request_headers", r.RequestHeaders != nil && !r.changesAuthRequests()},
-		{"timeouts", r.Timeouts != nil},
-		{"retries", r.Retries != nil},
-	}
-	keys = append(keys, choice{"buffer_body", r.BufferBody != 0})
-	if r.Split != nil { // respond and redirect reject these keys
-		keys = append(
-			keys,
-			choice{"rewrite", r.Rewrite != nil},
-			choice{"mirror", r.Mirror != nil},
-			choice{"mirrors", r.Mirrors != nil},
-			choice{"cache", r.Cache != nil},
-		)
-	}
-	return keys
-}
-
-// changesAuthRequests reports whether some of the route's request_headers, which must be set, apply to an auth service.
-func (r *Route) changesAuthRequests() bool {
-	edit := compileHeaderOps(r.RequestHeaders)
-	isForAuth := func(name string) bool {
-		return strings.HasPrefix(name, "x-forwarded-") || strings.HasPrefix(name, "ssl-client-")
-	}
-	return slices.ContainsFunc(r.Auth, func(a Auth) bool { return a.Forward != nil }) &&
-		(slices.ContainsFunc(edit.Remove, isForAuth) ||
-			slices.ContainsFunc(edit.Set, func(f Field) bool { return isForAuth(f.Name) }))
 }
 
 // sharedAuthorization warns if all methods must accept a request, although they need different schemes in its only

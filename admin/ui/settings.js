@@ -9,7 +9,7 @@ const steps = [
   ["Apply limits", ["limits"]],
   ["Run the action", ["files", "cache", "redirect", "respond", "rate_limits", "gather", "split", "upstream"]],
   ["Send the request", ["buffer_body", "upgrade", "rewrite", "underscores_in_headers", "webdav_destination", "request_headers", "mirror", "mirrors", "timeouts", "retries"]],
-  ["Send the response", ["error_pages", "response_cookies", "response_headers", "compress"]],
+  ["Send the response", ["accel_redirect", "error_pages", "response_location", "response_cookies", "response_headers", "compress"]],
   ["Write the log", ["access_log"]],
 ];
 const placed = new Set(["name", ...steps.flatMap(([, keys]) => keys)]);

@@ -29,10 +29,11 @@ func (e *Endpoint) Renew(spec *routetable.HealthCheck) bool {
 	return true
 }
 
-// IsStarted reports whether the endpoint passes its health check. Without a check, it reports whether the endpoint
-// accepts a connection and keeps it open.
+// IsStarted reports whether the endpoint passes its health check. Without a check, or if the check only connects to
+// the endpoint's own port, it reports whether the endpoint accepts a connection and keeps it open.
 func (e *Endpoint) IsStarted(spec *routetable.HealthCheck) bool {
-	if spec != nil && !e.Address.SkipCheck {
+	onlyConnects := spec != nil && spec.Path == "" && spec.GRPC == nil && !e.checksApart(spec)
+	if spec != nil && !e.Address.SkipCheck && !onlyConnects {
 		status, err := e.sendCheck(spec)
 		if err != nil || !spec.IsGood(status) {
 			return false

@@ -18,8 +18,10 @@ type Attempt struct {
 	Timeout time.Duration // from Exchange.Start to the response head; 0 = none
 	Paused  time.Duration // the part of Timeout that makes up for pauses of this process
 	Upload  *Upload
-	// StartBy is the end of the request's wait for an upstream that is started on demand. It is zero if the request has
-	// not had to wait.
+	// Seen means that an endpoint may have received the request. It is reliable only for an upstream with retries.wait.
+	Seen bool
+	// StartBy is the end of the request's wait for an upstream that is started on demand or restarts. It is zero if the
+	// request has not had to wait.
 	StartBy      time.Time
 	ContinueSent bool          // 100 Continue was sent for a body that the client had withheld
 	GRPCMessages grpc.Messages // message sizes in a gRPC request body

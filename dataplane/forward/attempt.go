@@ -50,6 +50,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 		fw.recordAttempt(x, e, begun, x.Attempt.Duration, kind.String())
 	}
 	if f != nil {
+		x.Attempt.Seen = x.Attempt.Seen || f.sent
 		f.result = failureResult(x, f, fw.Endpoints.AdjustForPause(kind, begun), begun)
 		fw.endFailed(x, kind, begun, now, answered)
 		fw.excusePauses(x)
@@ -71,7 +72,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 	if stream {
 		x.Attempt.MakeStream()
 	}
-	return nil
+	return fw.checkForRestart(x)
 }
 
 // endFailed ends an attempt that got no response, and reports the outcome for the endpoint. answered is its ResponseCount when

@@ -24,22 +24,27 @@ func (fw *Forwarder) awaitFirst(x *exchange.Exchange) *endpoint.Endpoint {
 	return e
 }
 
-// awaitStart waits until an upstream that is started on demand takes requests, and returns an endpoint. f is why the
+// awaitStart waits until an upstream that is started on demand or restarts takes requests, and returns an endpoint. f is why the
 // request has found no endpoint so far. The result is nil if the request does not wait, or waits in vain. f then has
 // the reason.
 func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
 	if x.Target.Upstream.Protocol == routetable.TCP {
 		return fw.pickAfterEdit(x, f)
 	}
-	if x.Target.Upstream.OnDemand == nil || !f.foundNone() {
+	if x.Target.Upstream.OnDemand == nil {
+		return fw.awaitRestart(x, f)
+	}
+	if !f.foundNone() || x.Forwarded != nil || x.Attempt.Upload != nil {
 		return nil
 	}
-	if x.Forwarded != nil || x.Attempt.Upload != nil {
-		return nil
-	}
+	return fw.awaitEndpoint(x, f, x.Target.Upstream.OnDemand.Wait)
+}
+
+// awaitEndpoint is awaitStart for a request that may wait. All its waits together take at most wait.
+func (fw *Forwarder) awaitEndpoint(x *exchange.Exchange, f *attemptError, wait time.Duration) *endpoint.Endpoint {
 	began := time.Now()
 	if x.Attempt.StartBy.IsZero() {
-		x.Attempt.StartBy = began.Add(x.Target.Upstream.OnDemand.Wait)
+		x.Attempt.StartBy = began.Add(wait)
 	}
 	x.Disconnect.Start(fw.Pauses.Now())
 	defer x.Disconnect.Stop()
@@ -69,7 +74,7 @@ func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *attemptError) *endpoint
 			}
 			return e
 		}
-		if x.Target.Upstream.OnDemand == nil {
+		if u := x.Target.Upstream; u.OnDemand == nil && u.RestartWait == 0 {
 			f.Error = noEndpoint(x.Target.Upstream)
 			return nil
 		}
@@ -151,6 +156,9 @@ func (fw *Forwarder) waitedInVain(x *exchange.Exchange, err error) problem.Error
 
 // notStarted is the error of a request that has waited long enough.
 func notStarted(u *live.Upstream) problem.Error {
+	if u.OnDemand == nil {
+		return noEndpoint(u)
+	}
 	detail := "The upstream is being started."
 	if u.OnDemand.Wait > 0 {
 		detail = "The upstream did not start within " + u.OnDemand.Wait.String() + "."

@@ -40,7 +40,8 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 		if !h.sentToAuthService(x, f) && !isUnderscoredForAuth(x, f) {
 			continue
 		}
-		isWithheld := isReplacedCertHeader(x, f.Name) ||
+		isWithheld := isReplacedCertHeader(x, f) ||
+			live.IsWithheld(a.Edit, f) ||
 			message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) ||
 			x.IsReplacedByAuth(f.Name)
 		if !isWithheld {
@@ -84,8 +85,8 @@ const certHeaderPrefix = "ssl-client-"
 
 // isReplacedCertHeader reports whether the route sets or removes a header that describes the client certificate. An auth
 // service may trust such a header, so it must not get the client's own value.
-func isReplacedCertHeader(x *exchange.Exchange, name []byte) bool {
-	return message.HasPrefixFold(name, certHeaderPrefix) && live.IsEdited(x.Rule.RequestHeaders, name)
+func isReplacedCertHeader(x *exchange.Exchange, f *message.Field) bool {
+	return message.HasPrefixFold(f.Name, certHeaderPrefix) && live.IsWithheld(x.Rule.RequestHeaders, f)
 }
 
 // appendForwardedToAuth appends the X-Forwarded and ssl-client headers, with the values that the route sets for

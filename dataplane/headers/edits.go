@@ -31,9 +31,12 @@ func (h *Writer) appendEditedFields(b []byte, x *exchange.Exchange, edit *routet
 
 // editResponse applies the rule's response_headers to fields, in place. What it sets and adds comes last.
 func (h *Writer) editResponse(x *exchange.Exchange, fields []message.Field) []message.Field {
-	edit := x.Rule.ResponseHeaders
+	edit := x.Rule.ResponseHeaders.ForStatus(x.Result.Status)
 	errorType, isError := typeOfError(fields, edit)
 	kept := live.WithoutEdited(fields, edit)
+	if x.Result.Status != 304 { // the headers of a 304 replace those that the client has stored
+		kept = h.appendAbsent(kept, x, edit)
+	}
 	for _, added := range [2][]routetable.Field{edit.Set, edit.Add} {
 		for i := range added {
 			kept = append(kept, h.editedField(x, &added[i]))
@@ -43,6 +46,23 @@ func (h *Writer) editResponse(x *exchange.Exchange, fields []message.Field) []me
 		kept = append(slices.DeleteFunc(kept, isContentType), errorType)
 	}
 	return kept
+}
+
+// appendAbsent appends the headers of set_if_absent that fields lack, and that edit neither sets nor adds.
+func (h *Writer) appendAbsent(
+	fields []message.Field,
+	x *exchange.Exchange,
+	edit *routetable.HeaderEdit,
+) []message.Field {
+	for i := range edit.SetIfAbsent {
+		f := &edit.SetIfAbsent[i]
+		hasName := func(other routetable.Field) bool { return other.Name == f.Name }
+		isSupplied := slices.ContainsFunc(edit.Set, hasName) || slices.ContainsFunc(edit.Add, hasName)
+		if !isSupplied && !HasField(fields, message.UnsafeBytes(f.Name)) {
+			fields = append(fields, h.editedField(x, f))
+		}
+	}
+	return fields
 }
 
 // typeOfError returns the Content-Type in fields, if they belong to an error of a gateway and edit would relabel it. The

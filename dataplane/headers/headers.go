@@ -328,8 +328,9 @@ func (h *Writer) RelayedFields(x *exchange.Exchange) ([]message.Field, *exchange
 	if x.Rule.CORS != nil ||
 		x.Rule.ResponseHeaders != nil ||
 		x.Rule.ResponseCookies != nil ||
+		x.Rule.RewritesLocation() ||
 		x.Attempt.Endpoint.Gateway != "" {
-		return h.ResponseFields(x, nil, from), nil
+		return h.UpstreamFields(x, from), nil
 	}
 	older := sendsXRateLimit(x)
 	fields, dated := appendRelayed(x.Scratch.ResponseFields[:0], x, from, false, older)
@@ -345,11 +346,24 @@ func (h *Writer) RelayedFields(x *exchange.Exchange) ([]message.Field, *exchange
 // of from that may be forwarded, and those that every response gets. The rule's edit comes last, so
 // that it applies to all of them.
 func (h *Writer) ResponseFields(x *exchange.Exchange, own, from []message.Field) []message.Field {
+	return h.responseFields(x, own, from, false)
+}
+
+// UpstreamFields is like ResponseFields for a response that an upstream has made, even if a cache has stored it since.
+// Only such a response is subject to the rule's response_location.
+func (h *Writer) UpstreamFields(x *exchange.Exchange, from []message.Field) []message.Field {
+	return h.responseFields(x, nil, from, x.Rule.RewritesLocation())
+}
+
+func (h *Writer) responseFields(x *exchange.Exchange, own, from []message.Field, editsLocation bool) []message.Field {
 	cors := corsOf(x)
 	older := sendsXRateLimit(x)
 	fields, dated := appendRelayed(append(x.Scratch.ResponseFields[:0], own...), x, from, cors != nil, older)
 	if x.Rule != nil && x.Rule.ResponseCookies != nil {
 		editCookies(x, fields)
+	}
+	if editsLocation {
+		h.editLocation(x, fields)
 	}
 	if !dated {
 		fields = append(fields, h.gatewayHeaders.date(h.pauses.Now()).field)

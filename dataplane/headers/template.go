@@ -71,6 +71,8 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 		return append(b, SchemeOf(x.HTTPS)...)
 	case routetable.RequestHost:
 		return append(b, x.Host...)
+	case routetable.RequestSubdomain:
+		return append(b, x.Rule.Subdomain(x.Host)...)
 	case routetable.RequestAuthority:
 		return append(b, x.Authority...)
 	case routetable.RequestPath:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // wantedFor is how long an upstream counts as wanted after a request that did not wait, such as that of a browser which
@@ -19,22 +20,42 @@ const startGrace = 250 * time.Millisecond
 // probePause is the shortest time between two rounds of probes. It is less than the 100 ms between two ticks.
 const probePause = 50 * time.Millisecond
 
-// Gate lets the requests for an on-demand upstream wait while it is not known to run. It is safe for concurrent use.
+// Gate lets the requests for an on-demand upstream wait while it is not known to run. With retries.wait, it holds the
+// requests that have found no endpoint. It is safe for concurrent use.
 type Gate struct {
 	queue  upstream.Pool // has free slots while the gate is open
 	closed atomic.Bool   // is written under mu
 
 	mu          sync.Mutex // guards the rest
 	since       time.Time  // when it was last opened or closed
-	inUse       bool       // the upstream is started on demand; otherwise the gate stays open
-	wantedUntil time.Time  // see wantedFor
-	graceUntil  time.Time  // see startGrace
-	cause       string     // why the upstream does not start, as far as is known
+	mode        gateMode
+	wantedUntil time.Time // see wantedFor
+	graceUntil  time.Time // see startGrace
+	cause       string    // why the upstream does not start, as far as is known
 
 	probedAt   time.Time
 	probeOnce  bool      // the endpoints are probed even if no request waits
 	probeUntil time.Time // until then, the endpoints are probed repeatedly even if no request waits
 	usage
+}
+
+// gateMode says why requests wait at a gate.
+type gateMode uint8
+
+const (
+	alwaysOpen gateMode = iota
+	forStart            // the upstream has on_demand
+	forRestart          // the upstream has retries.wait
+)
+
+func gateModeOf(service *routetable.Service) gateMode {
+	switch {
+	case service.OnDemand != nil:
+		return forStart
+	case service.RestartWait > 0:
+		return forRestart
+	}
+	return alwaysOpen
 }
 
 // newGate returns an open gate. pending counts the waiting requests of the upstream.
@@ -46,17 +67,17 @@ func newGate(pending *atomic.Int64) *Gate {
 
 const unlimited = 1 << 30
 
-// configure is called for each new version of the upstream. A gate that comes into use is closed until an endpoint
-// has passed a probe. A gate that goes out of use lets its requests go on.
-func (g *Gate) configure(now time.Time, onDemand bool) {
+// configure is called for each new version of the upstream. The gate of an upstream that gets on_demand is closed until
+// an endpoint has passed a probe. Any other change of the mode lets the waiting requests go on.
+func (g *Gate) configure(now time.Time, mode gateMode) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	isNew := onDemand && !g.inUse
-	g.inUse = onDemand
-	g.probeOnce = onDemand
-	if isNew {
+	isNew := mode != g.mode
+	g.mode = mode
+	g.probeOnce = mode == forStart
+	if isNew && mode == forStart {
 		g.close(now)
-	} else if !onDemand {
+	} else if isNew {
 		g.open(now)
 	}
 }
@@ -69,7 +90,7 @@ func (g *Gate) IsClosed() bool { return g.closed.Load() }
 func (g *Gate) Close(now, failed time.Time) (watch bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.inUse || (!g.IsClosed() && g.since.After(failed)) {
+	if g.mode == alwaysOpen || (!g.IsClosed() && g.since.After(failed)) {
 		return false
 	}
 	watch = !g.isWanted(now)
@@ -82,7 +103,7 @@ func (g *Gate) Close(now, failed time.Time) (watch bool) {
 }
 
 func (g *Gate) close(now time.Time) {
-	if g.inUse && !g.IsClosed() {
+	if g.mode != alwaysOpen && !g.IsClosed() {
 		g.closed.Store(true)
 		g.since = now
 		g.cause = ""

@@ -39,7 +39,7 @@ func (p *Planner) Release(upstream string) {
 // StartWanted receives a value when Gate.NeedsStart has become true for an upstream.
 func (p *Planner) StartWanted() <-chan struct{} { return p.standby.wanted }
 
-// ProbeStart probes the endpoints of an on-demand upstream in the background, if its gate is waiting for that.
+// ProbeStart probes the endpoints of an upstream in the background, if its gate is waiting for that.
 // The first endpoint that passes opens the gate. isStopping says that the node takes no new requests.
 func (p *Planner) ProbeStart(now time.Time, u *Upstream, isStopping bool) {
 	if !u.Shared.Gate.claimProbe(now, isStopping) {
@@ -56,9 +56,22 @@ func (p *Planner) ProbeStart(now time.Time, u *Upstream, isStopping bool) {
 	for _, e := range candidates {
 		if !s.probing[e.State] { // an address that does not answer must not delay the others
 			s.probing[e.State] = true
-			p.node.Spawn(func() { p.endProbe(u, e, e.Renew(u.Check)) })
+			p.node.Spawn(func() { p.endProbe(u, e, u.probeStart(e)) })
 		}
 	}
+}
+
+// probeStart reports whether e takes requests. For a restart it only connects, so that a wrong health check cannot hold
+// the requests. That check keeps its verdict, and until it passes, e gets requests as a last resort.
+func (u *Upstream) probeStart(e *endpoint.Endpoint) bool {
+	if u.OnDemand != nil {
+		return e.Renew(u.Check)
+	}
+	if !e.IsStarted(nil) {
+		return false
+	}
+	e.State.ProbeDone(time.Now(), failover.OK)
+	return true
 }
 
 func (p *Planner) endProbe(u *Upstream, e *endpoint.Endpoint, passed bool) {
@@ -79,7 +92,7 @@ func (p *Planner) endProbe(u *Upstream, e *endpoint.Endpoint, passed bool) {
 }
 
 func (p *Planner) noteNotRunning(u *Upstream) {
-	if u.Shared.Gate.endGrace() {
+	if u.Shared.Gate.endGrace() && u.OnDemand != nil {
 		loop.Wake(p.standby.wanted)
 	}
 }

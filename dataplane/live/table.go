@@ -96,7 +96,7 @@ func (p *Table) Retire(next *Table) {
 		}
 		if !states[u.Shared] {
 			u.RetireGateways()
-			u.Shared.Gate.configure(time.Now(), false)
+			u.Shared.Gate.configure(time.Now(), alwaysOpen)
 		}
 	}
 }

@@ -43,7 +43,7 @@ type UpstreamState struct {
 	Traffic        Traffic
 	ReuseFailures  upstream.ReuseFailures
 	latencies      routeLatencies
-	Gate           *Gate // where requests wait for the start; used if the upstream is started on demand
+	Gate           *Gate // where requests wait for a start on demand or for a restart
 
 	// Deprecated: Pages is no longer used.
 	Pages failover.Pages //nolint:staticcheck // a released name
@@ -86,7 +86,7 @@ func (p *Planner) newUpstream(service *routetable.Service, previous *Upstream) *
 	} else {
 		u.Shared = newUpstreamState(new(atomic.Int64))
 	}
-	u.Shared.Gate.configure(time.Now(), service.OnDemand != nil)
+	u.Shared.Gate.configure(time.Now(), gateModeOf(service))
 	p.addEndpoints(u, previous)
 	return u
 }

@@ -43,7 +43,7 @@ func (rs *Responder) compress(x *exchange.Exchange, r *exchange.Response) bool {
 
 // editFields changes the headers of r, except those that the rule's response_headers set or remove.
 func editFields(x *exchange.Exchange, r *exchange.Response, change func([]message.Field) []message.Field) {
-	edit := x.Rule.ResponseHeaders
+	edit := x.Rule.ResponseHeaders.ForStatus(r.Status)
 	if edit == nil {
 		r.Fields = change(r.Fields)
 		return

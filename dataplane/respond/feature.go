@@ -11,7 +11,12 @@ import (
 func (rs *Responder) SendFromFeature(x *exchange.Exchange, from *filter.Response) {
 	x.Result.Status = from.Status
 	x.Result.VariesByEncoding = from.VariesByEncoding
-	fields := rs.Headers.ResponseFields(x, nil, from.Fields)
+	var fields []message.Field
+	if from.FromUpstream {
+		fields = rs.Headers.UpstreamFields(x, from.Fields)
+	} else {
+		fields = rs.Headers.ResponseFields(x, nil, from.Fields)
+	}
 	if from.Stream == nil || !message.HasBody(from.Status) {
 		rs.writeLocal(x, fields, from.Body, false)
 		return

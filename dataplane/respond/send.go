@@ -7,6 +7,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/internal/httpspec/cacheheader"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -16,7 +17,7 @@ import (
 func (rs *Responder) send(x *exchange.Exchange, r *exchange.Response, isError bool) {
 	variesByEncoding := !isError && (rs.compress(x, r) || x.Result.VariesByEncoding)
 	if x.Rule != nil && (variesByEncoding || x.Rule.CORS != nil) {
-		r.Fields = withVary(r.Fields, x.Rule.Rule, variesByEncoding)
+		r.Fields = withVary(r, x.Rule.Rule, variesByEncoding)
 	}
 	withoutLogins := len(r.Fields)
 	r.Fields = appendCookies(r.Fields, x.AuthClientFields)
@@ -29,15 +30,16 @@ func (rs *Responder) send(x *exchange.Exchange, r *exchange.Response, isError bo
 	case len(r.Fields) > withoutLogins:
 		r.Fields = private(r.Fields)
 	}
-	if len(x.Result.StickyCookies) > 0 && x.Rule != nil && removes(x.Rule.ResponseHeaders, "set-cookie") {
+	if len(x.Result.StickyCookies) > 0 && x.Rule != nil && removes(x.Rule.Rule, r.Status, "set-cookie") {
 		x.Result.StickyCookies = nil // a gathered response must not adopt them either
 	}
 	r.Fields = append(r.Fields, x.Result.StickyCookies...)
 	x.Downstream.Send(x, r)
 }
 
-// removes reports whether edit, which may be nil, lists a header in remove.
-func removes(edit *routetable.HeaderEdit, name string) bool {
+// removes reports whether a rule removes a header from the responses with this status.
+func removes(rule *routetable.Rule, status int, name string) bool {
+	edit := rule.ResponseHeaders.ForStatus(status)
 	return edit != nil && slices.Contains(edit.Remove, name)
 }
 
@@ -55,8 +57,9 @@ func appendCookies(fields, from []message.Field) []message.Field {
 
 // withVary adds the request headers by which the gateway has varied the response to Vary, unless the rule has removed
 // Vary and put nothing in its place.
-func withVary(fields []message.Field, rule *routetable.Rule, byEncoding bool) []message.Field {
-	if removes(rule.ResponseHeaders, "vary") && !headers.HasField(fields, []byte("vary")) {
+func withVary(r *exchange.Response, rule *routetable.Rule, byEncoding bool) []message.Field {
+	fields := r.Fields
+	if removes(rule, r.Status, "vary") && !headers.HasField(fields, []byte("vary")) {
 		return fields
 	}
 	if c := rule.CORS; c != nil && (!c.AnyOrigin || c.Credentials) {
@@ -119,13 +122,4 @@ func isForPrivateCaches(directive []byte) bool {
 	return isWhole && slices.ContainsFunc(known[:], func(k string) bool { return message.EqualFold(name, k) })
 }
 
-// controlsCaches reports whether f is Cache-Control, or a header that overrides Cache-Control in a CDN or a proxy. The
-// names of targeted headers end in -Cache-Control by convention (RFC 9213).
-func controlsCaches(f message.Field) bool {
-	const general = "cache-control"
-	suffix := f.Name[max(0, len(f.Name)-len(general)):]
-	return message.EqualFold(suffix, general) ||
-		message.EqualFold(f.Name, "surrogate-control") ||
-		message.EqualFold(f.Name, "edge-control") ||
-		message.EqualFold(f.Name, "x-accel-expires")
-}
+func controlsCaches(f message.Field) bool { return cacheheader.ControlsCaches(f.Name) }

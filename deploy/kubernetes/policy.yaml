@@ -146,6 +146,48 @@ spec:
                                   description: The headers to add, by name. The existing
                                     values are kept.
                                   type: object
+                                by_status:
+                                  description: Further changes that depend on the
+                                    status that the client gets. The first block that
+                                    lists the status applies, after `remove`, `set`
+                                    and `add`. Only a route's `response_headers` can
+                                    have this key.
+                                  items:
+                                    description: Changes the headers of the responses
+                                      that have certain statuses. It cannot change
+                                      Content-Encoding.
+                                    properties:
+                                      add:
+                                        additionalProperties:
+                                          type: string
+                                        description: The headers to add, by name.
+                                          The existing values are kept.
+                                        type: object
+                                      remove:
+                                        description: The names of the headers to remove.
+                                          They are removed before `set` and `add`
+                                          apply.
+                                        items:
+                                          type: string
+                                        type: array
+                                      set:
+                                        additionalProperties:
+                                          type: string
+                                        description: The headers to set, by name.
+                                          Each value replaces the existing values
+                                          of that header.
+                                        type: object
+                                      statuses:
+                                        description: 'The statuses to which the block
+                                          applies. Allowed: statuses, classes or ranges,
+                                          such as `200`, `2xx` or `200-299`.'
+                                        items:
+                                          type: string
+                                        type: array
+                                    required:
+                                    - statuses
+                                    type: object
+                                  type: array
                                 remove:
                                   description: The names of the headers to remove.
                                     They are removed before `set` and `add` apply.
@@ -159,6 +201,14 @@ spec:
                                     type: string
                                   description: The headers to set, by name. Each value
                                     replaces the existing values of that header.
+                                  type: object
+                                set_if_absent:
+                                  additionalProperties:
+                                    type: string
+                                  description: The headers to supply if the response
+                                    lacks them after all other changes, by name. A
+                                    response with status 304 does not get them. Only
+                                    a route's `response_headers` can have this key.
                                   type: object
                               type: object
                             service:
@@ -794,6 +844,15 @@ spec:
                           - "504"
                           type: string
                         type: array
+                      wait:
+                        description: 'How long a request waits if no endpoint accepts
+                          connections, as during a restart. Only a request that has
+                          reached no endpoint waits, and the timeouts do not include
+                          the wait. Only an upstream without `on_demand` can set it.
+                          Allowed: up to `1m`. Default: `0s`, so the request gets
+                          an error at once.'
+                        pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
+                        type: string
                     type: object
                   satisfy:
                     description: 'Whether one method in `auth` must accept the request
@@ -1049,8 +1108,9 @@ spec:
                     properties:
                       expect:
                         description: 'A text that must occur in the first 64 KiB of
-                          the response body, or of the answer to a check without `path`.
-                          The comparison is case-sensitive. Allowed: up to 8 KiB.'
+                          the response body, or of the answer to a TCP upstream''s
+                          check without `path`. The comparison is case-sensitive.
+                          Allowed: up to 8 KiB.'
                         type: string
                       grpc:
                         description: Uses the gRPC health protocol. It requires the
@@ -1184,6 +1244,15 @@ spec:
                           - "504"
                           type: string
                         type: array
+                      wait:
+                        description: 'How long a request waits if no endpoint accepts
+                          connections, as during a restart. Only a request that has
+                          reached no endpoint waits, and the timeouts do not include
+                          the wait. Only an upstream without `on_demand` can set it.
+                          Allowed: up to `1m`. Default: `0s`, so the request gets
+                          an error at once.'
+                        pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
+                        type: string
                     type: object
                   timeouts:
                     description: The timeouts of requests to this upstream. A route

@@ -66,6 +66,9 @@ type Proxy interface {
 	// EditBody replaces the bytes from start up to end of the request body with text. It changes nothing and returns
 	// false unless the whole body is in memory.
 	EditBody(x *exchange.Exchange, start, end int64, text string) bool
+	// ReleaseUpstream ends the exchange with the upstream early, so that a slow client does not hold its connection. Call
+	// it in a Hook.Response that then responds or rejects. The headers and the body of the upstream's response are gone.
+	ReleaseUpstream(x *exchange.Exchange)
 	// Background sends a copy of x to x.Target as a GET request with other headers, and does not wait for it. The
 	// copy meets no limit or filter, and is not logged. receive is called once, with what Hook.Response would see,
 	// and returns the error of reading the body.

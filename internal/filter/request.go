@@ -53,6 +53,10 @@ type Response struct {
 	// VariesByEncoding says that the feature has chosen the encoding by Accept-Encoding. A Vary that the route sets then
 	// keeps that name.
 	VariesByEncoding bool
+
+	// FromUpstream says that the feature passes on a response of the route's upstream, as a cache does. The route's
+	// response_location applies only to such a response.
+	FromUpstream bool
 }
 
 // AuthMethod is a method of authentication. It runs before tenants and limits are checked, and the

@@ -198,13 +198,22 @@ func indexOfField(fields []field, name string) int {
 func (p *path) inDefaults() bool { return strings.HasPrefix(p.String(), "defaults.") }
 
 // takesPlaceholders reports whether placeholders are allowed here: in header values, in the URLs of rewrites and
-// redirects, and in error pages.
+// redirects, in response_location, and in error pages.
 func (p *path) takesPlaceholders() bool {
 	at := p.String()
 	return strings.Contains(at, "_headers.set.") ||
 		strings.Contains(at, "_headers.add.") ||
+		strings.Contains(at, "_headers.set_if_absent.") ||
+		p.isHeaderByStatus() ||
+		strings.Contains(at, ".response_location[") ||
 		p.isPageBody() ||
 		p.isURLTemplate()
+}
+
+func (p *path) isHeaderByStatus() bool {
+	_, rest, _ := strings.Cut(p.String(), "_headers.by_status[")
+	_, key, _ := strings.Cut(rest, "].")
+	return strings.HasPrefix(key, "set.") || strings.HasPrefix(key, "add.")
 }
 
 func (p *path) isURLTemplate() bool {
@@ -272,7 +281,7 @@ func (d *decoder) scalar(n *node, at *path, v reflect.Value) {
 				n,
 				at,
 				"placeholders such as ${request.id} work only in request_headers, response_headers and error pages, "+
-					"and in the path_format, query and host of a rewrite or redirect; write $${ for the text ${",
+					"in response_location, and in the path_format, query and host of a rewrite or redirect; write $${ for the text ${",
 			)
 		}
 		return

@@ -37,7 +37,7 @@ type File struct {
 //
 // The top-level key "defaults" has default values for each kind of object (upstream, route,
 // limit, tenant, access). They apply to the objects of the same file. Mappings are merged
-// key by key; other values of the object replace the default.
+// key by key; other values of the object replace the default. A route inherits only what its action can use.
 //
 // Short forms, such as a single value for a list or a URL for an upstream, become their long forms.
 //
@@ -220,7 +220,12 @@ func (f *File) collect(root *node) routetable.Problems {
 		default:
 			typ := reflect.TypeOf(routetable.NewObject(kind))
 			for _, object := range value.items {
-				f.objects[k.text] = append(f.objects[k.text], withDefaults(d.longShape(object, typ), defaults[kind]))
+				own := d.longShape(object, typ)
+				merged := withDefaults(own, defaults[kind])
+				if kind == routetable.KindRoute && merged != own {
+					merged = d.withoutUnusableDefaults(merged, own)
+				}
+				f.objects[k.text] = append(f.objects[k.text], merged)
 			}
 		}
 	}
@@ -259,81 +264,6 @@ func (d *decoder) trial(f *File, key, value *node) {
 const extension = "x-"
 
 const wrongComment = "expected a key, got a comment: comments begin with #"
-
-// defaults checks the defaults of a file and returns them by kind.
-func (d *decoder) defaults(block *node) map[string]*node {
-	if block == nil || block.shape == null {
-		return nil
-	}
-	if block.shape != mapping {
-		d.report(block, &path{key: "defaults"}, "expected a mapping, got %s", block.shape)
-		return nil
-	}
-	parts := map[string]*node{}
-	for i, k := range block.keys {
-		part := block.items[i]
-		at := &path{&path{key: "defaults"}, k.text, 0}
-		into := routetable.NewObject(k.text)
-		if into == nil || k.text == routetable.KindSetting {
-			d.report(k, at, "unknown key %q: expected upstream, route, limit, tenant, access or listener", k.text)
-			continue
-		}
-		if name := part.get("name"); name != nil {
-			d.report(name, &path{above: at, key: "name"}, "name cannot have a default")
-		}
-		part = d.longShape(part, reflect.TypeOf(into))
-		d.value(part, at, reflect.ValueOf(into).Elem())
-		if part.shape == mapping {
-			parts[k.text] = part
-		}
-	}
-	return parts
-}
-
-// withDefaults returns n with default values from under for keys that n does not have.
-func withDefaults(n, under *node) *node {
-	if under == nil || n.shape != mapping || under.shape != mapping {
-		return n
-	}
-	under = withoutRemoved(under, n.get("remove"))
-	out := *n
-	out.children = &children{keys: slices.Clone(n.keys), items: slices.Clone(n.items)}
-	for i, k := range out.keys {
-		out.items[i] = withDefaults(out.items[i], under.get(k.text))
-	}
-	for i, k := range under.keys {
-		if n.get(k.text) == nil {
-			out.keys = append(out.keys, k)
-			out.items = append(out.items, under.items[i])
-		}
-	}
-	return &out
-}
-
-// withoutRemoved returns the default header changes without the headers that an object's own remove lists. Headers are
-// removed before they are set, so the default would win otherwise. remove may be nil.
-func withoutRemoved(defaults, remove *node) *node {
-	if remove == nil || remove.shape != list {
-		return defaults
-	}
-	out := defaults.within(mapping)
-	out.keys = defaults.keys
-	out.items = slices.Clone(defaults.items)
-	for i, headers := range defaults.items {
-		if headers.shape != mapping { // only set and add are mappings
-			continue
-		}
-		kept := headers.within(mapping)
-		for j, name := range headers.keys {
-			if !slices.ContainsFunc(remove.items, func(n *node) bool { return strings.EqualFold(n.text, name.text) }) {
-				kept.keys = append(kept.keys, name)
-				kept.items = append(kept.items, headers.items[j])
-			}
-		}
-		out.items[i] = kept
-	}
-	return out
-}
 
 // duplicates returns an error for each object whose name is used twice, with both
 // positions.

@@ -54,6 +54,8 @@ func (e *entry) response(now time.Time, parameters string) *filter.Response {
 		Status: e.status,
 		Fields: appendStatus(fields, parameters+"; ttl="+strconv.FormatInt(left, 10)),
 		Body:   e.body,
+
+		FromUpstream: true,
 	}
 }
 

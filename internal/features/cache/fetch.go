@@ -235,7 +235,12 @@ func (t *fetch) freshen(x *exchange.Exchange, requested time.Time) *filter.Respo
 	e := t.newEntry(x, old.status, fields, requested)
 	if e == nil { // the 304 may have set a cookie, which only this client gets
 		t.pass()
-		return &filter.Response{Status: old.status, Fields: appendStatus(fields, parameters), Body: old.body}
+		return &filter.Response{
+			Status:       old.status,
+			Fields:       appendStatus(fields, parameters),
+			Body:         old.body,
+			FromUpstream: true,
+		}
 	}
 	e.body = old.body
 	e.policy.Narrow(&old.policy)

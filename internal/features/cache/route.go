@@ -180,7 +180,7 @@ func (l *lookup) adapt(x *exchange.Exchange, r *filter.Response) *filter.Respons
 		return &filter.Response{Status: 304, Fields: httpcache.NotModifiedFields(r.Fields)}
 	case l.asked.Range && r.Status == 200 && !x.IsHead():
 		status, fields, body := httpcache.SelectRange(x.Fields, r.Fields, r.Body)
-		return &filter.Response{Status: status, Fields: fields, Body: body}
+		return &filter.Response{Status: status, Fields: fields, Body: body, FromUpstream: true}
 	}
 	return r
 }

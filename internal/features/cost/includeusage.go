@@ -33,7 +33,13 @@ func withholdUsage(x *exchange.Exchange) *filter.Response {
 	x.Memory.Add(filterCost)
 	body := &filteredBody{Stream: x.Attempt.Body}
 	if response.Length >= 0 {
-		return &filter.Response{Status: response.Status, Fields: response.Fields, Stream: body, Length: message.Chunked}
+		return &filter.Response{
+			Status:       response.Status,
+			Fields:       response.Fields,
+			Stream:       body,
+			Length:       message.Chunked,
+			FromUpstream: true,
+		}
 	}
 	x.Attempt.Body = body
 	return nil

@@ -14,28 +14,45 @@ import (
 	"github.com/meshgw/meshgw/routetable/check"
 )
 
-const dirField = "files.dir"
+const (
+	dirField      = "files.dir"
+	accelDirField = "accel_redirect.dir"
+)
 
 // lacks refuses a directory that this node cannot serve. It warns about pages and immutable paths that are missing.
 func (f *feature) lacks(rules []*routetable.Rule) (all []api.Mistake) {
 	for _, rule := range rules {
-		if rule.Spec.Files == nil {
-			continue
-		}
 		report := func(field string, err error) {
 			all = append(all, api.Mistake{
 				Object:  rule.Spec.ID().String(),
 				Field:   field,
 				Detail:  err.Error(),
-				Warning: field != dirField,
+				Warning: field != dirField && field != accelDirField,
 			})
 		}
-		if field, err := checkFiles(f.roots, rule.Spec.Files); err != nil {
+		if field, err := checkRoute(f.roots, rule.Spec); err != nil {
 			report(field, err)
 		}
-		checkImmutable(f.roots, rule.Spec, report)
+		if rule.Spec.Files != nil {
+			checkImmutable(f.roots, rule.Spec, report)
+		}
 	}
 	return all
+}
+
+// checkRoute is like checkFiles, for all directories of a route.
+func checkRoute(roots files.Dirs, route *routetable.Route) (field string, err error) {
+	if spec := route.AccelRedirect; spec != nil {
+		root, err := roots.OpenRoot(spec.Dir)
+		if err != nil {
+			return accelDirField, explain(spec.Dir, roots, err)
+		}
+		_ = root.Close()
+	}
+	if route.Files == nil {
+		return "", nil
+	}
+	return checkFiles(roots, route.Files)
 }
 
 // checkFiles returns the field of a configuration that does not work on this node, and the reason.

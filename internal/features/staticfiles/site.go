@@ -3,7 +3,6 @@ package staticfiles
 import (
 	"bytes"
 	"errors"
-	"io/fs"
 	"net/url"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
-	"github.com/meshgw/meshgw/dataplane/socket"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/internal/httpspec/fieldvalue"
 	"github.com/meshgw/meshgw/routetable"
@@ -38,26 +36,22 @@ var (
 
 // site is the filter of one route.
 type site struct {
-	route     string
+	source
 	spec      *routetable.Files
-	dir       *directory
 	types     mediaTypes
 	fallback  string   // name of a file, or empty
 	immutable []string // names of files and directories; the empty name is the whole directory
 	private   bool     // shared caches must not store the responses
-	lookups   chan struct{}
 }
 
-func newSite(rule *routetable.Rule, dir *directory) *site {
+func newSite(rule *routetable.Rule, from source) *site {
 	spec := rule.Spec.Files
 	s := &site{
-		route:    rule.Name,
+		source:   from,
 		spec:     spec,
-		dir:      dir,
 		types:    newMediaTypes(spec.Types),
 		fallback: strings.TrimPrefix(spec.Fallback, "/"),
 		private:  len(rule.Spec.Auth) > 0,
-		lookups:  make(chan struct{}, maxLookups),
 	}
 	for _, prefix := range spec.Immutable {
 		s.immutable = append(s.immutable, strings.Trim(prefix, "/"))
@@ -125,12 +119,7 @@ func (s *site) serve(x *exchange.Exchange, isRetry bool) (*filter.Response, filt
 		labels.variesByEncoding = true
 		f, labels.encoding = precompressed(x, &found, f)
 	}
-	if f.isLarge() {
-		<-s.lookups // waiting for the hasher holds no thread, and must not delay the requests for other files
-		f = s.dir.hasher.withETag(s.dir, f, x.Fields)
-		s.lookups <- struct{}{}
-	}
-	return respond(x, &found, f, labels)
+	return respond(x, &found, s.withETag(x, f), labels)
 }
 
 // choose returns the file for the request's path, which may be the fallback.
@@ -257,49 +246,4 @@ func redirectToDirectory(x *exchange.Exchange) *filter.Response {
 		location = append(append(location, '?'), x.Query...)
 	}
 	return &filter.Response{Status: 301, Fields: message.Append(nil, "location", location)}
-}
-
-// problemOf returns the error response for a file that cannot be sent. Clients read its text, so only the
-// log has paths.
-func (s *site) problemOf(x *exchange.Exchange, err error) problem.Error {
-	notFound := problem.Error{Code: problem.FileNotFound, Detail: "The file does not exist."}
-	switch {
-	case socket.OutOfDescriptors(err):
-		return problem.Error{Code: problem.Overloaded, Detail: "The gateway is out of file descriptors."}
-	case errors.Is(err, errNoDirectory) || !s.dir.exists(): // the watcher logs the cause
-		return problem.Error{
-			Code:   problem.FileUnreadable,
-			Status: 503,
-			Detail: "The directory of the route is not available on this node.",
-		}
-	case errors.Is(err, errNotFound), errors.Is(err, errIsDirectory), errors.Is(err, errNotRegular):
-		return notFound
-	case errors.Is(err, errNotHTML):
-		notFound.Detail += " The route's fallback is only sent to requests that accept text/html."
-		return notFound
-	case errors.Is(err, errRefused):
-		notFound.Detail = "Names that begin with a dot or contain an encoded slash are not served."
-		return notFound
-	}
-	s.logFailure(x, err)
-	switch {
-	case errors.Is(err, errLink):
-		return notFound
-	case errors.Is(err, fs.ErrPermission):
-		return problem.Error{
-			Code:   problem.FileUnreadable,
-			Status: 403,
-			Detail: "The gateway has no permission to read the file.",
-		}
-	}
-	return problem.Error{Code: problem.FileUnreadable, Detail: "The gateway could not read the file."}
-}
-
-func (s *site) logFailure(x *exchange.Exchange, err error) {
-	s.dir.log.Warn().
-		Err(err).
-		Str("route", s.route).
-		Str("dir", s.dir.path).
-		Bytes("path", x.Path).
-		Msg("cannot serve a static file")
 }

@@ -1,6 +1,8 @@
-// Package staticfiles is the route action files, which serves static files from a directory.
+// Package staticfiles is the route action files, which serves static files from a directory, and the route key
+// accel_redirect, which sends the files that an upstream names.
 //
-// A site (site.go) turns a request into the name of a file. A search (search.go) finds that file in the directory
+// A site (site.go) turns a request into the name of a file, and accel.go does the same for an upstream's response.
+// A search (search.go) finds that file in the directory
 // (directory.go), which is the only code that opens files. ETags and small files are kept in a cache (cache.go), which
 // one stat call validates for every request. hasher.go computes the ETags of large files. response.go, conditions.go
 // and notfound.go make the response. check.go and watch.go report what a node cannot serve.
@@ -9,7 +11,6 @@ package staticfiles
 import (
 	"context"
 	"errors"
-	"path"
 	"sync"
 	"time"
 
@@ -24,6 +25,7 @@ import (
 // New returns the feature. roots are the absolute paths of the directories that routes may serve.
 func New(host *filter.Host, roots []string) filter.Feature {
 	f := &feature{
+		host:   host,
 		roots:  roots,
 		cache:  newCache(host),
 		hasher: newHasher(),
@@ -61,22 +63,31 @@ func New(host *filter.Host, roots []string) filter.Feature {
 
 // feature is what the routes of a node share.
 type feature struct {
+	host   *filter.Host
 	roots  files.Dirs
 	cache  cache
 	hasher *hasher
 	log    zerolog.Logger
 	hashed prometheus.Counter
 
-	pageLookups chan struct{} // like site.lookups, for the not_found pages of all routes
+	pageLookups chan struct{} // like source.lookups, for the not_found pages of all routes
 }
 
 func (f *feature) build(rule *routetable.Rule) (filter.Filter, error) {
-	spec := rule.Spec.Files
-	switch {
-	case spec == nil:
-		return nil, nil
-	case !f.roots.Contain(spec.Dir):
-		return nil, errors.New("the route's directory is not below the setting --files-root of this node")
+	var own filter.Filter
+	if spec := rule.Spec.Files; spec != nil {
+		if !f.roots.Contain(spec.Dir) {
+			return nil, errOutsideRoots
+		}
+		own = newSite(rule, f.newSource(rule.Name, spec.Dir))
 	}
-	return newSite(rule, newDirectory(f, path.Clean(spec.Dir))), nil
+	if spec := rule.Spec.AccelRedirect; spec != nil {
+		if !f.roots.Contain(spec.Dir) {
+			return nil, errOutsideRoots
+		}
+		own = newAccel(spec, f.newSource(rule.Name, spec.Dir), own)
+	}
+	return own, nil
 }
+
+var errOutsideRoots = errors.New("the route's directory is not below the setting --files-root of this node")

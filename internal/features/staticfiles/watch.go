@@ -60,11 +60,11 @@ func (w *watcher) check() (inUse bool) {
 	before := *w.problems.Load()
 	now := map[string]string{}
 	for _, rule := range w.table.Load().Rules() {
-		if rule.Spec.Files == nil {
+		if rule.Spec.Files == nil && rule.Spec.AccelRedirect == nil {
 			continue
 		}
 		inUse = true
-		_, err := checkFiles(w.roots, rule.Spec.Files)
+		_, err := checkRoute(w.roots, rule.Spec)
 		switch {
 		case err != nil:
 			now[rule.Name] = err.Error()

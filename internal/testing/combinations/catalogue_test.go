@@ -16,6 +16,9 @@ type entry struct {
 	Others   string // a further route of the host
 	Feature  string // the name in listFeatures of package node, if the entry uses a feature
 
+	OtherUpstream string // a further upstream, for the route in Others
+	Wildcard      bool   // the routes match their host by a wildcard
+
 	Maintenance bool // the host is in maintenance mode, but only for visitorAddress
 	OnTrial     bool // the routes exist only in the table of a canary rollout
 
@@ -544,6 +547,45 @@ func responseChanges() []*entry {
 			p.header(p.send(r), "x-download", "name=a%0D%0Ab")
 		},
 	}, {
+		Name: "headers-by-status",
+		Route: `response_headers: {by_status: [{statuses: [2xx, 3xx], set: {x-result: good}, add: {x-kind: "${route.name}"}},
+			{statuses: [400-599], set: {cache-control: "public, max-age=777"}, remove: [x-meshgw-region]}]}`,
+		Effect: func(p *probe) {
+			p.header(p.get("private"), "x-result", "good")
+			x := p.get("fail")
+			p.expect(x.has("x-kind", p.id) == (x.Status < http.StatusBadRequest), "exactly the successes and redirects must get the header")
+		},
+	}, {
+		Name:  "header-if-absent",
+		Route: `response_headers: {set_if_absent: {referrer-policy: same-origin, x-request-id: unused, cdn-cache-control: max-age=777}}`,
+		Effect: func(p *probe) {
+			x := p.get("private")
+			p.header(x, "referrer-policy", "same-origin")
+			p.expect(!x.has("x-request-id", "unused"), "a header that was present got the default")
+		},
+	}, {
+		Name:     "subdomain",
+		Wildcard: true,
+		Route:    `response_headers: {set: {x-subdomain: "${request.subdomain}!"}}`,
+		Effect:   func(p *probe) { p.header(p.get("private"), "x-subdomain", subdomain+"!") },
+	}, {
+		Name:  "location",
+		Route: `response_location: [{from: /, to: "//${request.host}/shop/"}]`,
+		Effect: func(p *probe) {
+			for range 2 { // a cache has the second response
+				p.header(p.get("relocated"), "location", "//"+p.host()+"/shop/elsewhere")
+			}
+		},
+	}, {
+		Name:    "accel-redirect",
+		Feature: "files",
+		Route:   `accel_redirect: {path_prefix: /_protected, dir: "$FILES"}`,
+		Effect: func(p *probe) {
+			x := p.get("download")
+			p.contains(x, "from a file")
+			p.expect(x.Header.Get("x-accel-redirect") == "", "the client got the path of the file")
+		},
+	}, {
 		Name:  "cookie-attributes",
 		Route: `response_cookies: [{path: {to: /shop}, domain: {from: in.test, to: out.test}, secure: true, http_only: true, same_site: strict}]`,
 		Effect: func(p *probe) {
@@ -696,6 +738,16 @@ func upstreams() []*entry {
 		Effect: func(p *probe) {
 			p.eventually("no endpoint was checked", func() bool { return p.mesh.services.wasChecked(p.host()) })
 		},
+	}, {
+		Name:     "connection-check",
+		Upstream: `health_check: {interval: 1m, timeout: 1m}`,
+		Effect:   checksEndpoints,
+	}, {
+		Name:          "restart-wait",
+		Upstream:      `retries: {attempts: 1, budget_percent: 100, wait: 50ms}`,
+		Others:        `{match: [{path: /stopped}], upstream: $ID.stopped}`,
+		OtherUpstream: `{name: $ID.stopped, endpoints: [{url: "$STOPPED"}], retries: {wait: 50ms}}`,
+		Effect:        waitsForRestart,
 	}, {
 		Name:     "no-keepalive",
 		Upstream: `keepalive: {enabled: false}`,

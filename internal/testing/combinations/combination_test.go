@@ -54,7 +54,15 @@ func (c *combination) String() string {
 	return strings.Join(names, " + ")
 }
 
-func (c *combination) host() string { return c.id + ".test" }
+// subdomain is what the wildcard matches if an entry asks for one.
+const subdomain = "www"
+
+func (c *combination) host() string {
+	if slices.ContainsFunc(c.entries, func(e *entry) bool { return e.Wildcard }) {
+		return subdomain + "." + c.id + ".test"
+	}
+	return c.id + ".test"
+}
 
 // has reports whether the route has a key.
 func (c *combination) has(key string) bool { return c.route[key] != nil }
@@ -106,6 +114,9 @@ func (c *combination) build(id string, variables []string) error {
 		if c.leftOut {
 			continue
 		}
+		if e.OtherUpstream != "" {
+			c.upstreams = append(c.upstreams, parse(expand(e.OtherUpstream)))
+		}
 		if e.Provides != "" && provided[e.Provides] {
 			return errConflict
 		}
@@ -127,7 +138,18 @@ func (c *combination) build(id string, variables []string) error {
 	}
 	addDefaults(upstream, parse(expand(baseUpstream)))
 	c.addUpstreams(upstream)
+	c.useWildcard()
 	return nil
+}
+
+// useWildcard makes the routes match the subdomain of their host by a wildcard, if the host has one.
+func (c *combination) useWildcard() {
+	domain, hasSubdomain := strings.CutPrefix(c.host(), subdomain+".")
+	for _, route := range c.routes {
+		if hasSubdomain && fmt.Sprint(route["hosts"]) == "["+c.host()+"]" {
+			route["hosts"] = []string{"*." + domain}
+		}
+	}
 }
 
 // addUpstreams adds a copy of upstream for each name that the route refers to.

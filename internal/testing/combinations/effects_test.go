@@ -7,6 +7,9 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/meshgw/meshgw/api"
 )
 
 // This file has the parts of entries that are too long for the catalogue.
@@ -182,4 +185,29 @@ func (p *probe) logIn() {
 		p.expect(done.Status == http.StatusFound, "the callback got %d", done.Status)
 		p.logins[user] = done.setCookies()
 	}
+}
+
+// checksEndpoints checks that a node reports the result of a health check for the route's upstream.
+func checksEndpoints(p *probe) {
+	if p.node != p.mesh.nodes[0] || p.uses("trial") {
+		return // only the endpoints' region checks them, and the status lists no upstream on trial
+	}
+	isChecked := func(e api.Endpoint) bool {
+		return slices.ContainsFunc(e.Verdicts, func(v api.Verdict) bool { return v.Check != "unknown" })
+	}
+	p.eventually("no endpoint was checked", func() bool {
+		all, _ := p.node.Admin.Upstreams(p.mesh.t.Context()) // it is empty after an error
+		return slices.ContainsFunc(all, func(u api.Upstream) bool {
+			return strings.HasPrefix(u.Name, p.id+".") && slices.ContainsFunc(u.Endpoints, isChecked)
+		})
+	})
+}
+
+// waitsForRestart checks that the route's own requests pass, and that a request for a stopped service waits.
+func waitsForRestart(p *probe) {
+	p.admitted(p.get("private"))
+	began := time.Now()
+	x := p.send(p.request("").at("/stopped"))
+	p.rejected(x, http.StatusBadGateway, http.StatusServiceUnavailable)
+	p.expect(time.Since(began) >= 50*time.Millisecond, "the request did not wait for the stopped service")
 }

@@ -18,6 +18,8 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/meshgw/meshgw/internal/testing/rig"
 )
 
 const (
@@ -79,6 +81,7 @@ func startServices(t *testing.T, issuer string) *services {
 		"$MIRROR", start(mirror, func(http.ResponseWriter, *http.Request) {}),
 		"$PAGES", start(errorPages, serveErrorPage),
 		"$AUTH", start(authService, serveAuth),
+		"$STOPPED", fmt.Sprint("http://127.0.0.1:", rig.FreePort(t)),
 		"$SECURE_CA", writeFile(t, dir, "ca.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})),
 		"$SECURE", secure.URL,
 		"$PROVIDER", issuer,
@@ -192,6 +195,12 @@ func (s *services) serveApplication(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(http.StatusNotModified)
 			return
 		}
+	case "relocated":
+		h.Set("cache-control", "public, max-age=600")
+		h.Set("location", "/elsewhere")
+		w.WriteHeader(http.StatusMovedPermanently)
+	case "download":
+		h.Set("x-accel-redirect", "/_protected/private.txt")
 	case "session":
 		h.Set("cache-control", "private")
 		h.Set("x-session", sessionID)

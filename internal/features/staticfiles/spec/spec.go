@@ -1,4 +1,4 @@
-// Package spec is the configuration of the key files.
+// Package spec is the configuration of the keys files and accel_redirect.
 package spec
 
 import (
@@ -77,9 +77,7 @@ func hasHiddenName(text string) bool {
 
 // Validate reports every mistake, by the path of its field.
 func (f *Files) Validate(report check.Reporter) {
-	if !isCleanPath(f.Dir) {
-		report("dir", "expected an absolute path such as /srv/www, without // or dot segments, got %q", f.Dir)
-	}
+	validateDir(report, f.Dir)
 	f.validatePage(report, "fallback", f.Fallback, "/index.html")
 	f.validatePage(report, "not_found", f.NotFound, "/404.html")
 	for field, prefix := range report.Each("immutable", f.Immutable) {
@@ -98,6 +96,12 @@ func (f *Files) Validate(report check.Reporter) {
 	}
 	f.validateTry(report)
 	f.validateTypes(report)
+}
+
+func validateDir(report check.Reporter, dir string) {
+	if !isCleanPath(dir) {
+		report("dir", "expected an absolute path such as /srv/www, without // or dot segments, got %q", dir)
+	}
 }
 
 func (f *Files) validatePage(report check.Reporter, field, page, example string) {
