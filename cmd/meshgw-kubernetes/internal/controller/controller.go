@@ -205,6 +205,9 @@ func (w *writer) writeMesh(ctx context.Context, objects client.Reader) (cluster 
 	}
 	v.plan = derive.From(cluster, w.settings)
 	if w.ingresses != nil {
+		if w.ingresses.lacksByStatus, err = w.mesh.LacksByStatus(ctx, time.Now()); err != nil {
+			return nil, v, err
+		}
 		if v.ingress, err = w.ingresses.add(ctx, objects, v.plan, cluster); err != nil {
 			return nil, v, err
 		}

@@ -41,6 +41,8 @@ type ingresses struct {
 	told        map[string]time.Time  // when each event was written, by its name
 	hasClasses  bool                  // the controller may list IngressClasses
 	logged      []ingress.Note        // the notes about the ConfigMap and the options that were logged
+
+	lacksByStatus bool // as in ingress.Cluster
 }
 
 // newIngresses prepares to serve Ingresses. The role of an older installation may not allow reading IngressClasses,
@@ -98,6 +100,7 @@ func (i *ingresses) add(
 			Secrets:        c.Secrets,
 			Services:       c.Services,
 			Slices:         c.Slices,
+			LacksByStatus:  i.lacksByStatus,
 		})
 		for _, n := range result.ConfigNotes() {
 			if n.Impact > ingress.NoEffect && !slices.Contains(i.logged, n) {

@@ -205,18 +205,35 @@ func (t *translation) isOwnHeader(name string) bool {
 	return false
 }
 
-// addResponse adds a response header, and keeps the Service's headers of that name.
-func (t *translation) addResponse(name, value string) {
+// addResponse adds a response header, and keeps the Service's headers of that name. Like add_header, it leaves errors
+// alone unless always is true. It replaces the header that an earlier snippet has added.
+func (t *translation) addResponse(name, value string, always bool) {
 	if value == "" || t.isOwnHeader(name) {
 		return
 	}
 	if t.route.ResponseHeaders == nil {
 		t.route.ResponseHeaders = &routetable.HeaderOps{}
 	}
-	if t.route.ResponseHeaders.Add == nil {
-		t.route.ResponseHeaders.Add = map[string]string{}
+	ops := t.route.ResponseHeaders
+	name = strings.ToLower(name)
+	forSuccesses := map[string]string{}
+	for _, block := range ops.ByStatus {
+		maps.Copy(forSuccesses, block.Add)
 	}
-	t.route.ResponseHeaders.Add[strings.ToLower(name)] = value
+	delete(forSuccesses, name)
+	delete(ops.Add, name)
+	switch {
+	case !always && !t.lacksByStatus && name != "content-encoding": // by_status cannot change that header
+		forSuccesses[name] = value
+	case ops.Add == nil:
+		ops.Add = map[string]string{name: value}
+	default:
+		ops.Add[name] = value
+	}
+	ops.ByStatus = nil
+	if len(forSuccesses) > 0 {
+		ops.ByStatus = []routetable.StatusHeaders{{Statuses: []string{"2xx", "3xx"}, Add: forSuccesses}}
+	}
 }
 
 func setHeader(in *routetable.HeaderOps, name, value string) *routetable.HeaderOps {
@@ -242,5 +259,10 @@ func cloneHeaders(ops *routetable.HeaderOps) *routetable.HeaderOps {
 	if ops == nil {
 		return nil
 	}
-	return &routetable.HeaderOps{Set: maps.Clone(ops.Set), Add: maps.Clone(ops.Add), Remove: slices.Clone(ops.Remove)}
+	return &routetable.HeaderOps{
+		Set:      maps.Clone(ops.Set),
+		Add:      maps.Clone(ops.Add),
+		Remove:   slices.Clone(ops.Remove),
+		ByStatus: ops.ByStatus, // it is only replaced as a whole
+	}
 }

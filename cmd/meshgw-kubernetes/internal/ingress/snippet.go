@@ -158,12 +158,26 @@ func (t *translation) joinAddedHeaders(from snippet, all []directive) (out []dir
 		case strings.EqualFold(d.args[0], "set-cookie"):
 			t.of.tell(from.subject, "add_header can set only one cookie, so the last one is set")
 			out[first] = d
-		case d.args[1] != out[first].args[1]:
-			out[first].args[1] += ", " + d.args[1]
+		default:
+			out[first] = out[first].joinedWith(d)
 		}
 	}
 	return out
 }
+
+// joinedWith returns an add_header with the values of both directives. It applies to errors if either directive does.
+func (d directive) joinedWith(next directive) directive {
+	if next.args[1] != d.args[1] {
+		d.args[1] += ", " + next.args[1]
+	}
+	if next.saysAlways() {
+		d.args = []string{d.args[0], d.args[1], "always"}
+	}
+	return d
+}
+
+// saysAlways reports whether an add_header applies to every status.
+func (d directive) saysAlways() bool { return len(d.args) == 3 && d.args[2] == "always" }
 
 // addsHeader reports whether a directive is a valid add_header with a value.
 func (d directive) addsHeader() bool {
@@ -172,7 +186,7 @@ func (d directive) addsHeader() bool {
 
 // hasHeaderArgs reports whether the arguments have the form of add_header: a name, a value, and optionally "always".
 func (d directive) hasHeaderArgs() bool {
-	return len(d.args) == 2 || (len(d.args) == 3 && d.args[2] == "always")
+	return len(d.args) == 2 || d.saysAlways()
 }
 
 // run translates a directive.
@@ -199,7 +213,8 @@ func (t *translation) run(from snippet, d directive) {
 	case "more_clear_input_headers":
 		done = clearAll(d.args, t.setRequest)
 	case "add_header":
-		done = d.hasHeaderArgs() && t.setAll([]string{d.args[0] + ": " + d.args[1]}, t.addResponse)
+		add := func(name, value string) { t.addResponse(name, value, d.saysAlways()) }
+		done = d.hasHeaderArgs() && t.setAll([]string{d.args[0] + ": " + d.args[1]}, add)
 	case "proxy_set_header", "grpc_set_header":
 		done = len(d.args) == 2 && t.setForService(d.args[0], d.args[1])
 	case "auth_request_set": // see setForService

@@ -32,6 +32,9 @@ type Cluster struct {
 	Slices         []discoveryv1.EndpointSlice
 	Secrets        []corev1.Secret
 	ConfigMaps     []corev1.ConfigMap
+
+	// LacksByStatus says that a node of the mesh does not know response_headers.by_status yet.
+	LacksByStatus bool
 }
 
 // Translator translates Ingresses. It is not safe for concurrent use.
@@ -68,6 +71,8 @@ type builder struct {
 	skipped     []*networkingv1.Ingress // the Ingresses of other classes
 	added       map[string]bool         // limits and upstreams of the table
 	cookiePaths map[string]string       // the path of each upstream's sticky cookie
+
+	lacksByStatus bool // as in Cluster
 }
 
 // Add translates the Ingresses, and adds the result to a plan.
@@ -107,6 +112,8 @@ func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {
 		secrets:     byKey(c.Secrets),
 		configMaps:  byKey(c.ConfigMaps),
 		slices:      map[string][]*discoveryv1.EndpointSlice{},
+
+		lacksByStatus: c.LacksByStatus,
 	}
 	for i := range c.Slices {
 		service := c.Slices[i].Namespace + "/" + c.Slices[i].Labels[discoveryv1.LabelServiceName]

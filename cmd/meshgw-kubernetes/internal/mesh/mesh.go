@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,6 +31,8 @@ type Mesh struct {
 	secrets  source.Values
 	table    source.Table
 	compared time.Time
+
+	lacksByStatus bool // see LacksByStatus
 }
 
 // ErrMoved means that the node's region or the token's name has changed since Open. The names of all objects depend on
@@ -99,6 +102,13 @@ func (m *Mesh) Write(ctx context.Context, now time.Time, plan *derive.Plan) (ref
 	return refused, m.secrets.RemoveOthers(ctx, plan.Secrets)
 }
 
+// LacksByStatus reports whether a node runs a release that does not know response_headers.by_status. A failed node counts
+// too, because it would respond with 503 to such routes when it returns.
+func (m *Mesh) LacksByStatus(ctx context.Context, now time.Time) (bool, error) {
+	err := m.refresh(ctx, now)
+	return m.lacksByStatus, err
+}
+
 // refresh reads the mesh again if that is due.
 func (m *Mesh) refresh(ctx context.Context, now time.Time) error {
 	if now.Sub(m.compared) < compareEvery {
@@ -145,16 +155,17 @@ func (m *Mesh) compare(ctx context.Context) error {
 		}
 	}
 	m.table.Compare(source.OwnNode(&all).Routes.Digest)
-	m.table.OlderNode = nodeBefore(&all, version.Number)
+	m.table.OlderNode = nodeBefore(&all, version.Number, api.MemberAlive)
+	m.lacksByStatus = nodeBefore(&all, "0.9.0", api.MemberAlive, api.MemberLeaving, api.MemberFailed) != ""
 	return nil
 }
 
-// nodeBefore returns the name of a live node whose minor version is below that of a release, or "".
-func nodeBefore(all *api.Mesh, release string) string {
+// nodeBefore returns the name of a node that has one of the statuses and a minor version below that of a release, or "".
+func nodeBefore(all *api.Mesh, release string, statuses ...string) string {
 	bound := utilversion.MustParseMajorMinor(release)
 	for _, member := range all.Members {
 		v, err := utilversion.ParseMajorMinor(member.Node.Version)
-		if err == nil && v.LessThan(bound) && member.Status == api.MemberAlive {
+		if err == nil && v.LessThan(bound) && slices.Contains(statuses, member.Status) {
 			return member.Node.Name
 		}
 	}

@@ -329,3 +329,12 @@ func TestAWriteReportsThatTheNodesHaveChangedTheirRegion(t *testing.T) {
 		t.Errorf("got %v after the changes %q", err, n.changes)
 	}
 }
+
+func TestHeadersByStatusWaitForTheUpgradeOfAllNodes(t *testing.T) {
+	t.Parallel()
+	for version, want := range map[string]bool{"0.8.0": true, "0.9.0-dev": false, "0.10.0": false} {
+		if got, err := open(t, &node{version: version}).LacksByStatus(t.Context(), time.Now()); got != want || err != nil {
+			t.Errorf("with a node of %s: got %v and %v, want %v", version, got, err, want)
+		}
+	}
+}
