@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/testing/meshtest"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -92,6 +93,7 @@ func TestMaxPendingBoundsTheRequestsThatWaitForARestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtualNet(t)
+		n.network.SetPaths(func(_, _ string) meshtest.Path { return meshtest.Path{} })
 		n.network.ShowHangUps()
 		spec := waitingFor(restarting + ":80")
 		spec.Upstreams[0].MaxPending = new(1)

@@ -54,7 +54,7 @@ func (fw *Forwarder) awaitEndpoint(x *exchange.Exchange, f *attemptError, wait t
 	}
 	for {
 		f.Error = fw.awaitGate(x, failed)
-		if f.Code != problem.NoError {
+		if f.Code != problem.NoError || f.Status == exchange.StatusClientClosed { // that error has no code
 			return nil
 		}
 		if !fw.followUpstream(x) {
