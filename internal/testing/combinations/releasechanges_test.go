@@ -19,7 +19,11 @@ type knownChange struct {
 
 // knownChanges is emptied after each release.
 func knownChanges() []knownChange {
-	return nil
+	return []knownChange{{
+		sentence: "The upstream of an error page gets no credentials of a request that was not authenticated",
+		routes:   `"error_pages"`,
+		aspects:  []string{errorPages + " header authorization", errorPages + " header x-api-key"},
+	}}
 }
 
 func (k knownChange) appliesTo(d difference) bool {
