@@ -62,24 +62,17 @@ func (a *Access) acceptsFurther(x *exchange.Exchange, m *live.AuthMethod) bool {
 type acceptedMethods []*routetable.Auth
 
 // leavesHeader reports whether the request has the header of m, and a service would get that header unverified. Any
-// scheme and any spelling of the name count, because many services ignore those differences.
+// scheme counts, because many services ignore it.
 func (accepted acceptedMethods) leavesHeader(x *exchange.Exchange, m *routetable.Auth) bool {
 	name := credentials.Header(m)
-	if name == "" || accepted.readsHeader(message.UnsafeBytes(name)) || slices.Contains(x.AuthHeaders, name) {
+	readsIt := func(other *routetable.Auth) bool { return credentials.Header(other) == name }
+	if name == "" || slices.ContainsFunc(accepted, readsIt) || slices.Contains(x.AuthHeaders, name) {
 		return false
 	}
-	for i := range x.Fields {
-		if sent := x.Fields[i].Name; message.SharesVariable(sent, name) && !accepted.readsHeader(sent) {
-			return name != "authorization" || !accepted.hasKeyAsBearer(x)
-		}
+	if _, count := message.Named(x.Fields, name); count == 0 {
+		return false
 	}
-	return false
-}
-
-func (accepted acceptedMethods) readsHeader(name []byte) bool {
-	return slices.ContainsFunc(accepted, func(m *routetable.Auth) bool {
-		return message.EqualFold(name, credentials.Header(m))
-	})
+	return name != "authorization" || !accepted.hasKeyAsBearer(x)
 }
 
 // hasKeyAsBearer reports whether the request's bearer token is an accepted API key. Some SDKs send their key twice.

@@ -104,6 +104,25 @@ func TestRepeatedOrRespelledCredentialsAreRemoved(t *testing.T) {
 	p.expectPassed(true, "session=stale", "/", "x-api-key: key-acme", "Cookie: session=stale")
 }
 
+func TestAnotherSpellingOfAValidKeysHeaderIsRemoved(t *testing.T) {
+	p := startPlatform(t, `
+defaults: {route: {underscores_in_headers: true}}
+routes:
+  - {name: key, match: {path: /key}, upstream: api, plans: pro, auth: [{api_key: {}}]}
+  - {name: either, match: {path: /either}, upstream: api, plans: pro, auth: [{api_key: {}}, {jwt: {`+signed+`}}]}
+  - {name: parts, match: {path: /parts}, plans: pro, auth: [{api_key: {}}], gather: [{name: a, path: /open}]}
+  - {name: open, match: {path: /open}, upstream: api}
+  - {name: underscore, match: {path: /underscore}, upstream: api, plans: pro, auth: [{api_key: {header: api_key}}]}`)
+	for _, target := range []string{"/key", "/either", "/parts"} {
+		for _, forged := range []string{"X.Api.Key: forged", "X_Api_Key: forged"} {
+			p.expectPassed(false, "forged", target, "x-api-key: key-acme", forged)
+			p.expectPassed(true, "key-acme", target, "x-api-key: key-acme", forged)
+		}
+	}
+	p.expectPassed(false, "forged", "/underscore", "api_key: key-acme", "Api-Key: forged")
+	p.expectPassed(true, "key-acme", "/underscore", "api_key: key-acme", "Api-Key: forged")
+}
+
 func TestACredentialThatCannotBeCheckedIsRemoved(t *testing.T) {
 	p := startPlatform(t, `
 routes:

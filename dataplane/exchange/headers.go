@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/routetable/match"
 )
 
@@ -33,9 +34,8 @@ func (x *Exchange) FieldsFor(name string) []message.Field {
 
 // IsReplacedByAuth reports whether authentication replaces or removes the client's header called name.
 func (x *Exchange) IsReplacedByAuth(name []byte) bool {
-	return slices.ContainsFunc(x.AuthHeaders, func(replaced string) bool {
-		return message.SharesVariable(name, replaced)
-	})
+	isNamed := func(replaced string) bool { return message.SharesVariable(name, replaced) }
+	return slices.ContainsFunc(x.AuthHeaders, isNamed) || credentials.ImitatesHeader(x.Rule.Rule, name)
 }
 
 // Cookie returns the value of the cookie called name. Like Header, it prefers the auth service to the client.

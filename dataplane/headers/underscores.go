@@ -27,7 +27,7 @@ func isImitation(x *exchange.Exchange, name []byte) bool {
 	x.Scratch.Small = alias
 	if message.Identify(alias) != message.Other ||
 		message.ContainsToken(x.Scratch.ConnectionOptions, alias) ||
-		x.IsReplacedByAuth(alias) ||
+		x.IsReplacedByAuth(name) ||
 		HasField(x.AuthUpstreamFields, alias) ||
 		message.SharesVariable(name, x.SessionHeader) {
 		return true

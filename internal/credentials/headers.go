@@ -35,3 +35,19 @@ func IsHeader(rule *routetable.Rule, name []byte) bool {
 		return message.SharesVariable(name, Header(&method))
 	})
 }
+
+// ImitatesHeader reports whether name is another spelling of one of the rule's Headers, such as X.Api.Key. No method
+// checks such a header, but PHP and CGI programs read it in place of the verified one.
+func ImitatesHeader(rule *routetable.Rule, name []byte) (imitates bool) {
+	for i := range rule.Auth {
+		method := rule.Auth[i].APIKey // Authorization has no punctuation, and so no other spelling
+		if method == nil || !message.SharesVariable(name, method.Header) {
+			continue
+		}
+		if message.EqualFold(name, method.Header) {
+			return false
+		}
+		imitates = true
+	}
+	return imitates
+}
