@@ -12,10 +12,9 @@ import (
 )
 
 // StickyCookies are the values that name the endpoints of an upstream with sticky sessions, in a cookie
-// or in front of a session id. A value is an HMAC of
-// the endpoint's URL with the secret of the mesh; if the name has several addresses, the address is
-// included. So all nodes use the same values, and nobody else can forge one or read an address from
-// it.
+// or in front of a session id. A value is an HMAC of the endpoint's URL with the secret of the mesh. It includes the
+// address if the host name has several addresses, and the region if several regions have the URL. So all nodes use the
+// same values, and a client can neither forge a value nor read an address from it.
 type StickyCookies struct {
 	// Names are the names under which a client may have the cookie. New cookies get the first name, which also takes
 	// precedence in a request.
@@ -80,32 +79,73 @@ func (sessions *StickySessions) Cookies(u *Upstream) *StickyCookies {
 	t.Names = cookieNames(secret, u)
 	t.remote = map[string]*endpoint.Endpoint{}
 	byHeader := u.Sticky != nil && u.Sticky.Header != ""
+	isAmbiguous := urlsOfSeveralRegions(u.Endpoints)
+	// Both forms are always accepted, because a URL can appear in another region, or leave it, during a session.
+	t.addValues(u, byHeader, func(e *endpoint.Endpoint) (string, bool) {
+		return e.Address.URL, !isAmbiguous[e.Address.URL]
+	})
+	t.addValues(u, byHeader, func(e *endpoint.Endpoint) (string, bool) {
+		return e.Address.URL + "\x00@" + e.Address.Region, isAmbiguous[e.Address.URL]
+	})
+	u.stickyCookies.Store(t)
+	return t
+}
+
+// addValues adds one form of value for the endpoints of u. form returns the text that identifies an endpoint's URL, and
+// whether new sessions get this form.
+func (t *StickyCookies) addValues(
+	u *Upstream,
+	byHeader bool,
+	form func(*endpoint.Endpoint) (id string, isIssued bool),
+) {
 	for _, e := range u.Endpoints {
-		name := stickyValue(secret, u.Name, e.Address.URL)
-		t.Endpoints[name] = e
-		t.Values[e] = name
+		id, isIssued := form(e)
+		name := stickyValue(t.secret, u.Name, id)
+		t.addValue(name, e, isIssued)
 		if byHeader && !e.Local && !u.Direct {
 			t.remote[name[:urlPart]] = e
 		}
 	}
 	for _, all := range u.siblings {
 		oldest := all[0]
+		id, isIssued := form(oldest)
+		ofURL := stickyValue(t.secret, u.Name, id)
 		for _, e := range all {
-			name := stickyValue(secret, u.Name, e.Address.URL+"\x00"+e.IP.String())
+			name := stickyValue(t.secret, u.Name, id+"\x00"+e.IP.String())
 			if byHeader {
-				name = t.Values[e][:urlPart] + name[urlPart:]
+				name = ofURL[:urlPart] + name[urlPart:]
 			}
-			t.Endpoints[name] = e
-			t.Values[e] = name
+			t.addValue(name, e, isIssued)
 			if e.Created.Before(oldest.Created) {
 				oldest = e
 			}
 		}
 		// Clients may have the value for the URL alone, from when the name had one address.
-		t.Endpoints[stickyValue(secret, u.Name, oldest.Address.URL)] = oldest
+		t.addValue(ofURL, oldest, false)
 	}
-	u.stickyCookies.Store(t)
-	return t
+}
+
+// addValue makes a value name e. If the value fits the endpoints of several regions, this node's region wins.
+func (t *StickyCookies) addValue(value string, e *endpoint.Endpoint, isIssued bool) {
+	if other := t.Endpoints[value]; other == nil || e.Local || !other.Local {
+		t.Endpoints[value] = e
+	}
+	if isIssued {
+		t.Values[e] = value
+	}
+}
+
+// urlsOfSeveralRegions returns the URLs that occur in more than one region, as private addresses can.
+func urlsOfSeveralRegions(endpoints []*endpoint.Endpoint) map[string]bool {
+	urls := map[string]bool{}
+	regionOf := map[string]string{}
+	for _, e := range endpoints {
+		if region, isKnown := regionOf[e.Address.URL]; isKnown && region != e.Address.Region {
+			urls[e.Address.URL] = true
+		}
+		regionOf[e.Address.URL] = e.Address.Region
+	}
+	return urls
 }
 
 // cookieNames returns StickyCookies.Names. The default name has a suffix, so that neither another upstream nor another
