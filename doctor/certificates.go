@@ -178,34 +178,71 @@ func (r Survey) unissued() []api.Finding {
 	})
 }
 
-// differingCerts returns a finding for each certificate that has another content on some nodes,
-// though use and names are the same. Mesh certificates differ by design.
-func (r Survey) differingCerts() (all []api.Finding) {
-	prints := map[[2]string]map[string][]string{}
-	for _, a := range r.Answers {
-		for _, cert := range a.Certificates {
-			switch {
-			case cert.Use == "mesh", cert.Use == ByACME, strings.HasPrefix(cert.Use, OfUpstream):
-				// Each node or endpoint may have its own certificate.
-			case cert.Use == "mesh_ca": // see differingCAs
-			default:
-				key := [2]string{cert.Use, cert.Names}
-				if prints[key] == nil {
-					prints[key] = map[string][]string{}
-				}
-				prints[key][cert.Fingerprint] = append(prints[key][cert.Fingerprint], a.Node)
-			}
+// certificateRole is the purpose for which nodes should have the same certificates.
+type certificateRole struct {
+	use, names string
+	listener   string // a key of Facts.ListenerCertificates, for the use https
+}
+
+func (c certificateRole) compare(o certificateRole) int {
+	return cmp.Or(cmp.Compare(c.use, o.use), cmp.Compare(c.names, o.names), cmp.Compare(c.listener, o.listener))
+}
+
+// fingerprintsByRole returns the certificates of a node that other nodes should have too.
+func fingerprintsByRole(f *Facts) map[certificateRole][]string {
+	listenersOf := map[string][]string{}
+	for listener, fingerprints := range f.ListenerCertificates {
+		for _, fingerprint := range fingerprints {
+			listenersOf[fingerprint] = append(listenersOf[fingerprint], listener)
 		}
 	}
-	compare := func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }
-	for _, key := range slices.SortedFunc(maps.Keys(prints), compare) {
-		if len(prints[key]) > 1 {
-			const format = "%s for %s differs between nodes: %s"
+	all := map[certificateRole][]string{}
+	for _, cert := range f.Certificates {
+		listeners := []string{""}
+		switch {
+		case cert.Use == "mesh", cert.Use == ByACME, strings.HasPrefix(cert.Use, OfUpstream):
+			continue // each node or endpoint may have its own certificate
+		case cert.Use == "mesh_ca":
+			continue // see differingCAs
+		case cert.Use == "https" && listenersOf[cert.Fingerprint] != nil:
+			listeners = listenersOf[cert.Fingerprint]
+		}
+		for _, listener := range listeners {
+			role := certificateRole{cert.Use, cert.Names, listener}
+			all[role] = append(all[role], cert.Fingerprint)
+		}
+	}
+	return all
+}
+
+// differingCerts returns a finding for each certificate that has another content on some nodes, though its use and names
+// are the same. The certificate of a listener is compared only among the nodes that open this listener.
+func (r Survey) differingCerts() (all []api.Finding) {
+	nodes := map[certificateRole]map[string][]string{} // by role and fingerprints
+	for _, a := range r.Answers {
+		for role, fingerprints := range fingerprintsByRole(&a.Facts) {
+			if nodes[role] == nil {
+				nodes[role] = map[string][]string{}
+			}
+			slices.Sort(fingerprints)
+			content := strings.Join(slices.Compact(fingerprints), " ")
+			nodes[role][content] = append(nodes[role][content], a.Node)
+		}
+	}
+	isReported := map[string]bool{} // several listeners may have the same certificate
+	for _, role := range slices.SortedFunc(maps.Keys(nodes), certificateRole.compare) {
+		if len(nodes[role]) < 2 {
+			continue
+		}
+		const format = "%s for %s differs between nodes: %s"
+		what := fmt.Sprintf(format, certificateName(role.use), role.names, describeGroups(nodes[role]))
+		if !isReported[what] {
+			isReported[what] = true
 			all = append(all, api.Finding{
 				Code:  "certificates_differ",
-				What:  fmt.Sprintf(format, certificateName(key[0]), key[1], describeGroups(prints[key])),
-				Nodes: minorityNodes(prints[key]),
-				Next:  renewCommand(key[0]),
+				What:  what,
+				Nodes: minorityNodes(nodes[role]),
+				Next:  renewCommand(role.use),
 			})
 		}
 	}

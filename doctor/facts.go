@@ -70,6 +70,10 @@ type Facts struct {
 	Keys         []string          `json:"keys"`                 // fingerprints of the gossip keys, primary key first; empty = gossip is not encrypted
 	OpenRPC      bool              `json:"open_rpc"`             // gossip is encrypted, but Serf RPC has no auth key
 
+	// ListenerCertificates has the fingerprints of the HTTPS certificates, by their listener in the route table. The
+	// certificates in the node's settings have the empty name. Older nodes do not send it.
+	ListenerCertificates map[string][]string `json:"listener_certificates,omitempty"`
+
 	Enrolled     bool   `json:"enrolled,omitempty"`      // the node was set up by init or join, and renews its mesh certificate
 	RenewalError string `json:"renewal_error,omitempty"` // why it cannot renew that certificate
 

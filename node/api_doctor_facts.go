@@ -121,6 +121,7 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 		Certificates: append(n.certificateFacts(), n.automaticCertificates(maxAutomatic)...),
 		Unissued:     unissued(status.Certificates),
 	}
+	f.ListenerCertificates = n.listenerCertificates()
 	f.Trends, f.Errors = n.routeTrends().Facts(n.self.Now())
 	reuseFailures := n.plane.ReuseFailures()
 	for i := range f.Upstreams {
@@ -395,12 +396,27 @@ func unissued(all *api.Certificates) (failed []api.Certificate) {
 	return failed
 }
 
-func certificateOf(use string, c *x509.Certificate) doctor.Certificate {
+// listenerCertificates returns doctor.Facts.ListenerCertificates.
+func (n *Node) listenerCertificates() map[string][]string {
+	all := map[string][]string{}
+	for listener, leaves := range n.tableListeners.CertificatesByListener() {
+		for _, leaf := range leaves {
+			all[listener] = append(all[listener], certificateFingerprint(leaf))
+		}
+	}
+	return all
+}
+
+func certificateFingerprint(c *x509.Certificate) string {
 	sum := sha256.Sum256(c.Raw)
+	return hex.EncodeToString(sum[:8])
+}
+
+func certificateOf(use string, c *x509.Certificate) doctor.Certificate {
 	return doctor.Certificate{
 		Use:         use,
 		Names:       cmp.Or(strings.Join(namesIn(c), ", "), c.Subject.CommonName, "no name"),
-		Fingerprint: hex.EncodeToString(sum[:8]),
+		Fingerprint: certificateFingerprint(c),
 		From:        c.NotBefore,
 		Until:       c.NotAfter,
 	}

@@ -341,13 +341,18 @@ func (l *FromTable) addresses() map[string]string {
 	return all
 }
 
-// leaves returns the certificates of the open listeners.
-func (l *FromTable) leaves() (all []*x509.Certificate) {
+// CertificatesByListener returns the certificates from files, by the name of their open listener in the route table. The
+// certificates in the node's settings have the empty name.
+func (l *FromTable) CertificatesByListener() map[string][]*x509.Certificate {
+	all := map[string][]*x509.Certificate{}
+	for _, certificates := range l.ports.certificates {
+		all[""] = append(all[""], certificates.Leaves()...)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, open := range l.open {
+	for name, open := range l.open {
 		if open.certificates != nil {
-			all = append(all, open.certificates.Leaves()...)
+			all[name] = open.certificates.Leaves()
 		}
 	}
 	return all
@@ -367,10 +372,7 @@ func (l *FromTable) WhyClosed() string {
 
 // Certificates returns the certificates from files, for the listeners of the route table and of the settings.
 func (l *FromTable) Certificates() []*x509.Certificate {
-	leaves := l.leaves()
-	for _, certificates := range l.ports.certificates {
-		leaves = append(leaves, certificates.Leaves()...)
-	}
+	leaves := slices.Concat(slices.Collect(maps.Values(l.CertificatesByListener()))...)
 	slices.SortFunc(leaves, func(a, b *x509.Certificate) int { return slices.Compare(a.Signature, b.Signature) })
 	return slices.CompactFunc(leaves, (*x509.Certificate).Equal) // several listeners may have the same certificate
 }
