@@ -55,6 +55,7 @@ type settings struct {
 	publishStatus           bool
 	http3                   bool
 	scaler                  string
+	sharedNamespaces        string
 }
 
 func rootCommand() *cobra.Command {
@@ -107,6 +108,12 @@ Requests do not pass through it. You can run any number of replicas.
 		"metrics",
 		"",
 		"`ADDRESS` for /healthz, /readyz and the Prometheus metrics at /metrics, such as :9902 (default: none)",
+	)
+	flags.StringVar(
+		&s.sharedNamespaces,
+		"shared-namespaces",
+		"",
+		"namespaces whose annotated Services fail over between clusters, as `NAME,...` or * for all; each must have the same owner in all clusters (default: none)",
 	)
 	s.ingresses.register(root, "")
 	s.services.register(root)
@@ -165,6 +172,9 @@ func (s *settings) newController() (*controller.Controller, error) {
 		Monitor:   monitor.New(),
 		Ingresses: controller.Ingresses{PublishStatus: s.publishStatus},
 	}
+	if c.Settings.SharedNamespaces, err = readSharedNamespaces(s.sharedNamespaces); err != nil {
+		return nil, err
+	}
 	if c.Settings.Service, err = s.services.readAll(); err != nil {
 		return nil, err
 	}
@@ -174,6 +184,17 @@ func (s *settings) newController() (*controller.Controller, error) {
 	}
 	c.Groups, err = s.services.readGroups(shared, c.Settings)
 	return c, err
+}
+
+// readSharedNamespaces returns the entries of --shared-namespaces.
+func readSharedNamespaces(list string) ([]string, error) {
+	names := split(list)
+	for _, name := range names {
+		if name != derive.AllNamespaces && len(validation.IsDNS1123Label(name)) > 0 {
+			return nil, fmt.Errorf("--shared-namespaces: expected the name of a namespace, or * for all, got %q", name)
+		}
+	}
+	return names, nil
 }
 
 func (s *settings) runController(ctx context.Context) error {

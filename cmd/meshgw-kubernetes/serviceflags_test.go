@@ -11,6 +11,7 @@ func TestAWrongSettingForServicesIsRejectedWithItsName(t *testing.T) {
 		want string
 	}{
 		{[]string{"--controller-name", "internal"}, "--controller-name: expected DOMAIN/PATH"},
+		{[]string{"--shared-namespaces", "shop,team-*"}, `--shared-namespaces: expected the name of a namespace, or * for all, got "team-*"`},
 		{[]string{"--service", `{"type": "Balancer"}`}, "--service: type: expected LoadBalancer"},
 		{[]string{"--service", `{"annotation": {}}`}, `unknown field "annotation"`},
 		{[]string{"--service", `{"annotations": {"a b": "c"}}`}, "--service: annotations"},

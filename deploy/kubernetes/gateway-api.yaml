@@ -58,6 +58,7 @@ spec:
             - --nodes=app=meshgw
             - --metrics=:9902
             # - --local-services=cluster.local # with local-services.yaml: Gateways get a Service in their namespace, too
+            # - --shared-namespaces=shop # annotated Services of these namespaces fail over between clusters
             # - --ingress-class=nginx # with ingress.yaml: serves Ingresses, too
           ports: [{name: metrics, containerPort: 9902}]
           livenessProbe: {httpGet: {path: /healthz, port: metrics}, timeoutSeconds: 5}

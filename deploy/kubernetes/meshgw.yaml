@@ -1,5 +1,6 @@
-# The nodes of one region, in the namespace of kubectl's choice; docs/helm.md has the steps. For another region change
-# `region` and `join` in the ConfigMap. It needs Kubernetes 1.30, and passes the Pod Security Standard `restricted`.
+# The nodes of one region, in the namespace of kubectl's choice; docs/helm.md has the steps. For another region, change
+# `region`, `join` and the token name kubernetes-eu in the ConfigMap. The mesh knows a controller by that name, so each
+# cluster needs its own. This file needs Kubernetes 1.30, and passes the Pod Security Standard `restricted`.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: meshgw, labels: {app: meshgw}}
@@ -8,7 +9,7 @@ data:
   join: meshgw-gossip # and a name for each other region, with commas
   tokens: |
     ops write ${MESHGW_TOKEN}
-    # kubernetes-eu source ${MESHGW_KUBERNETES_TOKEN} # for gateway-api.yaml, with the variable below
+    # kubernetes-eu source ${MESHGW_KUBERNETES_TOKEN} # for gateway-api.yaml, with the variable below; name it kubernetes-REGION
 ---
 # How nodes find each other, before they are ready, too.
 apiVersion: v1

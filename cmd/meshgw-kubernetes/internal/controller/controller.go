@@ -203,6 +203,9 @@ func (w *writer) writeMesh(ctx context.Context, objects client.Reader) (cluster 
 	if cluster, err = read(ctx, objects, w.kinds); err != nil {
 		return nil, v, err
 	}
+	if cluster.RemoteSets, err = w.mesh.RemoteSets(ctx, time.Now()); err != nil {
+		return nil, v, err
+	}
 	v.plan = derive.From(cluster, w.settings)
 	if w.ingresses != nil {
 		if w.ingresses.lacksByStatus, err = w.mesh.LacksByStatus(ctx, time.Now()); err != nil {

@@ -41,6 +41,7 @@ type ingresses struct {
 	told        map[string]time.Time  // when each event was written, by its name
 	hasClasses  bool                  // the controller may list IngressClasses
 	logged      []ingress.Note        // the notes about the ConfigMap and the options that were logged
+	unshared    []ingress.Unshared    // the reports without an Ingress that were logged
 
 	lacksByStatus bool // as in ingress.Cluster
 }
@@ -69,6 +70,12 @@ func newIngresses(
 	}
 	return i, nil
 }
+
+// The reasons of the events that report differences from ingress-nginx.
+const (
+	reasonDifferent = "Different"
+	reasonClosed    = "Closed"
+)
 
 // eventsLast is how long the API server retains events.
 const eventsLast = time.Hour
@@ -100,6 +107,7 @@ func (i *ingresses) add(
 			Secrets:        c.Secrets,
 			Services:       c.Services,
 			Slices:         c.Slices,
+			RemoteSets:     c.RemoteSets,
 			LacksByStatus:  i.lacksByStatus,
 		})
 		for _, n := range result.ConfigNotes() {
@@ -120,7 +128,27 @@ func (i *ingresses) add(
 		notes = slices.Concat(notes, result.ConfigNotes(), result.TCPNotes)
 	}
 	i.logged = notes
+	i.logUnshared(results)
 	return results, nil
+}
+
+const unsharedMessage = "the annotation that shares a Service has no effect"
+
+// logUnshared logs the new reports about shared Services for which there is no Ingress to get an event.
+func (i *ingresses) logUnshared(results []*ingress.Result) {
+	var current []ingress.Unshared
+	for _, result := range results {
+		for _, report := range result.Unshared {
+			if report.Ingress != nil {
+				continue
+			}
+			if !slices.Contains(i.unshared, report) {
+				slog.Warn(unsharedMessage, "reason", report.Message)
+			}
+			current = append(current, report)
+		}
+	}
+	i.unshared = current
 }
 
 // countIngresses counts the Ingresses by their most serious note.
@@ -140,17 +168,29 @@ func countIngresses(v *verdict) (n monitor.IngressCounts) {
 	return n
 }
 
-// news returns the objects to write: new events that report differences from ingress-nginx, and the Ingresses whose address
-// has changed.
+// news returns the objects to write: new events that report differences from ingress-nginx or Services that are not
+// shared, and the Ingresses whose address has changed.
 func (i *ingresses) news(result *ingress.Result, refused map[string]string, now time.Time) (all []client.Object) {
 	// Expired events are forgotten, so that they are written again.
 	maps.DeleteFunc(i.told, func(_ string, at time.Time) bool { return now.Sub(at) >= eventsLast })
+	addEvent := func(ing *networkingv1.Ingress, reason, text string) {
+		if e := newEvent(ing, reason, text, now); i.told[e.Namespace+"/"+e.Name].IsZero() {
+			all = append(all, e)
+		}
+	}
 	for _, of := range result.Notes(refused) {
 		for _, n := range of.Notes {
-			e := newEvent(of.Ingress, n, now)
-			if n.Impact > ingress.NoEffect && i.told[e.Namespace+"/"+e.Name].IsZero() {
-				all = append(all, e)
+			switch {
+			case n.Impact == ingress.Closed:
+				addEvent(of.Ingress, reasonClosed, n.String())
+			case n.Impact > ingress.NoEffect:
+				addEvent(of.Ingress, reasonDifferent, n.String())
 			}
+		}
+	}
+	for _, report := range result.Unshared {
+		if report.Ingress != nil {
+			addEvent(report.Ingress, report.Reason, report.Message)
 		}
 	}
 	if i.PublishStatus {
@@ -171,17 +211,16 @@ func (w *writer) writeEvent(ctx context.Context, e *corev1.Event) error {
 		return fmt.Errorf("write an event of Ingress %s: %w", of, err)
 	}
 	w.ingresses.told[e.Namespace+"/"+e.Name] = time.Now()
-	slog.Warn("Ingress is served differently than by ingress-nginx", "ingress", of, "reason", e.Message)
+	message := unsharedMessage
+	if e.Reason == reasonDifferent || e.Reason == reasonClosed {
+		message = "Ingress is served differently than by ingress-nginx"
+	}
+	slog.Warn(message, "ingress", of, "reason", e.Message)
 	return nil
 }
 
 // newEvent returns an event whose name is derived from its content, so that the same event is not created twice.
-func newEvent(ing *networkingv1.Ingress, n ingress.Note, now time.Time) *corev1.Event {
-	text := n.String()
-	reason := "Different"
-	if n.Impact == ingress.Closed {
-		reason = "Closed"
-	}
+func newEvent(ing *networkingv1.Ingress, reason, text string, now time.Time) *corev1.Event {
 	const longest = 1024 // the API server's limit
 	text = strings.ToValidUTF8(text[:min(len(text), longest)], "")
 	sum := sha256.Sum256([]byte(string(ing.UID) + text))

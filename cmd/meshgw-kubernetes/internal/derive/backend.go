@@ -18,8 +18,9 @@ import (
 type backend struct {
 	service  *corev1.Service
 	port     *corev1.ServicePort
-	protocol string // the upstream's protocol; with TLS, every value except h2 ends in tls
-	set      string
+	protocol string                  // the upstream's protocol; with TLS, every value except h2 ends in tls
+	set      string                  // the endpoint set that the upstreams use
+	isShared bool                    // other clusters may have parts of the set
 	policy   *tlsPolicy              // nil without TLS
 	tls      *routetable.UpstreamTLS // derived from policy, and may include the Gateway's client certificate
 	settings *ourPolicy              // nil if the defaults apply
@@ -75,9 +76,10 @@ func (b *builder) resolve(r *route, ref gateway.BackendObjectReference, m mode) 
 	}
 	port := &service.Spec.Ports[i]
 	to := backend{
-		service: service,
-		port:    port,
-		set:     TableName(b.Region, namespace, service.Name, strconv.Itoa(int(port.Port))),
+		service:  service,
+		port:     port,
+		set:      b.setOf(service, port),
+		isShared: b.Shares(service, port),
 	}
 	if m.isHTTP() || m == modeTerminate { // in other modes, the client's bytes must arrive unchanged
 		to.policy = b.tlsFor(service, to.port, r)
@@ -85,21 +87,44 @@ func (b *builder) resolve(r *route, ref gateway.BackendObjectReference, m mode) 
 	if p := to.chooseProtocol(r); p != nil {
 		return "", p
 	}
-	upstream = to.set
+	upstream = portName(b.Region, service, port)
 	if to.protocol != "" {
-		upstream = TableName(to.set, to.protocol)
+		upstream = TableName(upstream, to.protocol)
 	}
 	to.settings = b.policyFor(target{kind: "Service", object: key(service)}, r, r.gateways()...)
-	if p := to.settings; p != nil {
-		if why := p.configure(new(to.upstream(upstream))); why != nil {
-			r.warn(nil, policyApplied, problem{
-				why.reason,
-				fmt.Sprintf("Policy %s does not apply to Service %s: %s", key(p), key(service), why.message),
-			})
-		}
+	if why := to.applyPolicy(new(to.upstream(upstream))); why != nil {
+		r.warn(nil, policyApplied, *why)
+	}
+	if why := b.WhyUnshared(service, port, b.RemoteSets); why != nil {
+		r.warn(nil, serviceShared, problem{why.Reason, why.Message})
 	}
 	b.backends[upstream] = to
 	return upstream, nil
+}
+
+// applyPolicy gives an upstream the settings of the backend's Policy, if there is one. It returns what it could not apply.
+func (to backend) applyPolicy(u *routetable.Upstream) *problem {
+	p := to.settings
+	if p == nil {
+		return nil
+	}
+	if why := p.configure(u); why != nil {
+		return &problem{
+			why.reason,
+			fmt.Sprintf("Policy %s does not apply to Service %s: %s", key(p), key(to.service), why.message),
+		}
+	}
+	// In this cluster, the address of another cluster's pod may belong to an unrelated pod.
+	if to.isShared && u.Failover != nil && u.Failover.Via == "direct" {
+		u.Failover = new(*u.Failover) // the Policy may have other targets
+		u.Failover.Via = ""
+		return unsupported(fmt.Sprintf(
+			"Policy %s: spec.upstream.failover.via is ignored for the shared Service %s, whose requests always pass through a node of the other cluster",
+			key(p),
+			key(to.service),
+		))
+	}
+	return nil
 }
 
 // chooseProtocol sets the protocol and the TLS settings with which a route reaches the backend.
@@ -186,15 +211,12 @@ func (b *builder) addUpstreams() {
 			b.plan.Table.Upstreams = append(b.plan.Table.Upstreams, routetable.Upstream{Name: name, Protocol: TCP})
 			return
 		}
-		addresses := Addresses(to.service, b.slices[key(to.service)], to.port.Name)
-		b.plan.AddSet(to.service.Namespace, to.set, addresses)
+		b.AddEndpoints(b.plan, to.service, to.port, b.slices[key(to.service)])
 		if to.tls != nil && to.policy.ca != "" {
 			b.plan.AddSecret(to.service.Namespace, to.policy.ca, to.policy.authorities)
 		}
 		u := to.upstream(name)
-		if to.settings != nil {
-			_ = to.settings.configure(&u) // resolve has reported the problem
-		}
+		_ = to.applyPolicy(&u) // resolve has reported the problem
 		if to.sticky != nil {
 			u.Balance = new(valueOr(u.Balance, routetable.Balance{}))
 			u.Balance.Sticky = to.sticky

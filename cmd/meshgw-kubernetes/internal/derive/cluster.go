@@ -32,6 +32,9 @@ type Cluster struct {
 	ListenerSets []gateway.ListenerSet
 	TLSPolicies  []gateway.BackendTLSPolicy
 	Policies     []policy.Policy
+
+	// RemoteSets has the names of the endpoint sets in which another region has a part. It affects only statuses.
+	RemoteSets map[string]bool
 }
 
 // index finds objects of a cluster.

@@ -4,6 +4,7 @@
 //   - gateway.go and listener.go translate Gateways and their listeners, and service.go generates their load balancers.
 //   - route.go attaches routes to listeners. rule.go, filter.go, grpc.go and tcp.go translate the rules of the routes.
 //   - backend.go resolves Services and their endpoints, and session.go keeps clients on an endpoint.
+//   - shared.go shares the endpoints of Services with other clusters.
 //   - policy.go translates Policies, and attachpolicy.go decides which Policy applies. warning.go reports what does not apply.
 //   - names.go names the objects of the mesh, and fit.go keeps the Plan within the bounds of the mesh.
 //

@@ -23,6 +23,9 @@ type Settings struct {
 
 	Service ServiceOptions // applies to all generated Services
 
+	// SharedNamespaces are the namespaces whose Services may be shared with other clusters. It may contain AllNamespaces.
+	SharedNamespaces []string
+
 	HTTP3 bool // HTTPS listeners also serve HTTP/3, and their Services get a UDP port
 
 	Experimental bool // the cluster has the experimental channel of the Gateway API
@@ -124,6 +127,7 @@ func From(c *Cluster, s Settings) *Plan {
 	b.addRoutes()
 	b.isolateListeners()
 	b.addUpstreams()
+	b.addSharedSets()
 	slices.SortFunc(b.plan.Table.Routes, func(a, o routetable.Route) int { return strings.Compare(a.Name, o.Name) })
 	slices.SortFunc(b.plan.Table.Upstreams, func(a, o routetable.Upstream) int {
 		return strings.Compare(a.Name, o.Name)

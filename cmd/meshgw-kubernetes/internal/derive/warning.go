@@ -14,10 +14,11 @@ import (
 const (
 	policyApplied = "meshgw.github.io/PolicyApplied" // a condition of routes
 	fieldsApplied = "meshgw.github.io/FieldsApplied" // a condition of routes
+	serviceShared = "meshgw.github.io/ServiceShared" // a condition of routes
 	authApplied   = "meshgw.github.io/AuthApplied"   // a condition of Policies
 )
 
-// warning says that a route is not served as its fields or its Policies ask.
+// warning says that a route is not served as its fields, its Policies or its Services ask.
 type warning struct {
 	gateway   *ourGateway // if nil, the warning concerns all Gateways of the route
 	condition string
@@ -37,7 +38,7 @@ func (r *route) ignore(format string, args ...any) {
 
 // setWarnings sets the conditions for the route's warnings at a Gateway.
 func (r *route) setWarnings(conditions *[]metav1.Condition, g *ourGateway) {
-	for _, kind := range []string{policyApplied, fieldsApplied} {
+	for _, kind := range []string{policyApplied, fieldsApplied, serviceShared} {
 		var reasons, messages []string
 		for _, w := range r.warnings {
 			if w.condition == kind && (w.gateway == nil || w.gateway == g) {

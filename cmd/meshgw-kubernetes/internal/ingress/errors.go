@@ -103,7 +103,7 @@ func (t *translation) ownDefaultBackend() string {
 		t.of.ignore("default-backend", "there is no Service %s", key)
 		return ""
 	}
-	return t.addFirstPort(t.name(t.of.Namespace, t.of.Name, "default-backend"), t.services[key])
+	return t.addFirstPort(t.name(t.of.Namespace, t.of.Name, "default-backend"), t.services[key], t.of)
 }
 
 // defaultBackend returns the upstream for --default-backend-service, or "" if there is none.
@@ -112,17 +112,20 @@ func (b *builder) defaultBackend() string {
 	if b.DefaultBackend == "" || (service == nil && !b.IsPart) {
 		return ""
 	}
-	return b.addFirstPort(b.name("_default-backend"), service)
+	return b.addFirstPort(b.name("_default-backend"), service, nil)
 }
 
-// addFirstPort adds an upstream for the first port of a Service, which may be nil, and returns its name.
-func (b *builder) addFirstPort(name string, service *corev1.Service) string {
+// addFirstPort adds an upstream for the first port of a Service, which may be nil, and returns its name. user is the
+// Ingress that names the Service, or nil.
+func (b *builder) addFirstPort(name string, service *corev1.Service, user *object) string {
 	if !b.isFirst("upstream " + name) {
 		return name
 	}
 	u := routetable.Upstream{Name: name}
 	if service != nil && len(service.Spec.Ports) > 0 {
-		u.Endpoints = []routetable.Endpoint{{URL: "set+http://" + b.addSet(service, &service.Spec.Ports[0])}}
+		port := &service.Spec.Ports[0]
+		u.Endpoints = []routetable.Endpoint{{URL: "set+http://" + b.addSet(service, port)}}
+		b.reportUnshared(user, b.WhyUnshared(service, port, b.remoteSets))
 	}
 	b.plan.Table.Upstreams = append(b.plan.Table.Upstreams, u)
 	return name

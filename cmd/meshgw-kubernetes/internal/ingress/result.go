@@ -46,6 +46,7 @@ func (n Note) String() string {
 type Result struct {
 	Skipped  []*networkingv1.Ingress // the Ingresses whose class is not served
 	TCPNotes []Note                  // about the ConfigMap of TCP services
+	Unshared []Unshared              // in no particular order
 
 	region  string
 	objects []*object

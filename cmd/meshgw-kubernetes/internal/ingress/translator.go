@@ -3,6 +3,7 @@ package ingress
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -32,6 +33,7 @@ type Cluster struct {
 	Slices         []discoveryv1.EndpointSlice
 	Secrets        []corev1.Secret
 	ConfigMaps     []corev1.ConfigMap
+	RemoteSets     map[string]bool // see derive.Cluster
 
 	// LacksByStatus says that a node of the mesh does not know response_headers.by_status yet.
 	LacksByStatus bool
@@ -71,6 +73,8 @@ type builder struct {
 	skipped     []*networkingv1.Ingress // the Ingresses of other classes
 	added       map[string]bool         // limits and upstreams of the table
 	cookiePaths map[string]string       // the path of each upstream's sticky cookie
+	remoteSets  map[string]bool
+	unshared    map[Unshared]bool
 
 	lacksByStatus bool // as in Cluster
 }
@@ -93,6 +97,7 @@ func (t *Translator) Add(to *derive.Plan, c *Cluster) *Result {
 	return &Result{
 		Skipped:  b.skipped,
 		TCPNotes: tcpNotes,
+		Unshared: slices.Collect(maps.Keys(b.unshared)),
 		region:   t.Region,
 		objects:  b.objects,
 		config:   b.config,
@@ -108,6 +113,8 @@ func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {
 		added:       map[string]bool{},
 		otherNames:  map[string]*object{},
 		cookiePaths: map[string]string{},
+		remoteSets:  c.RemoteSets,
+		unshared:    map[Unshared]bool{},
 		services:    byKey(c.Services),
 		secrets:     byKey(c.Secrets),
 		configMaps:  byKey(c.ConfigMaps),

@@ -28,7 +28,7 @@ func (t *translation) send() {
 		return
 	}
 	upstream := t.addUpstream(t.location)
-	if t.of.own("default-backend") != "" && !t.hasEndpoints(t.location) {
+	if t.of.own("default-backend") != "" && !t.hasEndpoints(t.location) && !t.canFailOver(t.location) {
 		if fallback := t.ownDefaultBackend(); fallback != "" {
 			upstream = fallback
 			for name, value := range t.errorHeaders().Set {
@@ -113,6 +113,7 @@ func (t *translation) endpoint(l *location, scheme string) string {
 		return ""
 	}
 	if service.Spec.Type == corev1.ServiceTypeExternalName {
+		t.reportUnshared(l.of, t.WhyUnshared(service, nil, t.remoteSets))
 		return t.externalEndpoint(l, service, scheme)
 	}
 	port := portOf(service, l)
@@ -120,10 +121,11 @@ func (t *translation) endpoint(l *location, scheme string) string {
 		l.of.report(Closed, "path "+l.path, "Service %s has no TCP port %s", key, portName(l))
 		return ""
 	}
-	hasClusterIP := service.Spec.ClusterIP != "" && service.Spec.ClusterIP != corev1.ClusterIPNone
-	if l.of.isOn("service-upstream", false) && hasClusterIP {
+	if l.usesClusterIP(service) {
+		t.reportUnshared(l.of, derive.UnsharedByClusterIP(service))
 		return scheme + "://" + net.JoinHostPort(service.Spec.ClusterIP, strconv.Itoa(int(port.Port)))
 	}
+	t.reportUnshared(l.of, t.WhyUnshared(service, port, t.remoteSets))
 	return "set+" + scheme + "://" + t.addSet(service, port)
 }
 
@@ -143,15 +145,12 @@ func portOf(service *corev1.Service, l *location) *corev1.ServicePort {
 	return &service.Spec.Ports[i]
 }
 
-// addSet adds the endpoint set for a port of a Service, and returns its name.
+// addSet adds the pods behind a port of a Service, and returns the endpoint set that upstreams use.
 func (b *builder) addSet(service *corev1.Service, port *corev1.ServicePort) string {
-	set := derive.TableName(b.Region, service.Namespace, service.Name, strconv.Itoa(int(port.Port)))
-	addresses := derive.Addresses(service, b.slices[service.Namespace+"/"+service.Name], port.Name)
-	b.plan.AddSet(service.Namespace, set, addresses)
-	return set
+	return b.AddEndpoints(b.plan, service, port, b.slices[service.Namespace+"/"+service.Name])
 }
 
-// hasEndpoints reports whether the Service of a location can take requests.
+// hasEndpoints reports whether the Service of a location can take requests in this cluster.
 func (b *builder) hasEndpoints(l *location) bool {
 	service := b.services[l.of.Namespace+"/"+l.service.Name]
 	if service == nil || service.Spec.Type == corev1.ServiceTypeExternalName {

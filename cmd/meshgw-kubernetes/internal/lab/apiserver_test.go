@@ -25,11 +25,16 @@ import (
 )
 
 const (
-	apiServer  = "https://127.0.0.1:6443"
 	adminToken = "lab-admin"
 
 	controllerToken = "lab-controller" // of its service account
 )
+
+func (l *lab) apiPort() int { return 6443 + l.portOffset }
+
+func (l *lab) apiURL() string { return fmt.Sprintf("https://127.0.0.1:%d", l.apiPort()) }
+
+func (l *lab) etcdURL() string { return fmt.Sprintf("http://127.0.0.1:%d", 2379+l.portOffset) }
 
 // startAPIServer serves the Kubernetes API.
 func (l *lab) startAPIServer(ctx context.Context) error {
@@ -48,26 +53,31 @@ func (l *lab) startAPIServer(ctx context.Context) error {
 		l.kubeconfig: fmt.Sprintf(`{apiVersion: v1, kind: Config, current-context: lab,
   clusters: [{name: lab, cluster: {server: %q, insecure-skip-tls-verify: true}}],
   users: [{name: lab, user: {token: %s}}], contexts: [{name: lab, context: {cluster: lab, user: lab}}]}
-`, apiServer, adminToken),
+`, l.apiURL(), adminToken),
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			return err
 		}
 	}
-	if _, err := l.launch(nil, "etcd", "--data-dir="+l.path("etcd"), "--unsafe-no-fsync", "--log-level=error"); err != nil {
+	l.etcd, err = l.launch(nil, "etcd", "--data-dir="+l.path("etcd"), "--unsafe-no-fsync", "--log-level=error",
+		"--listen-client-urls="+l.etcdURL(), "--advertise-client-urls="+l.etcdURL(),
+		fmt.Sprintf("--listen-peer-urls=http://127.0.0.1:%d", 2380+l.portOffset))
+	if err != nil {
 		return err
 	}
 	if err := l.runAPIServer(); err != nil {
 		return err
 	}
-	l.config = &rest.Config{Host: apiServer, BearerToken: adminToken, QPS: 500, Burst: 1000, TLSClientConfig: rest.TLSClientConfig{Insecure: true}}
+	l.config = &rest.Config{Host: l.apiURL(), BearerToken: adminToken, QPS: 500, Burst: 1000, TLSClientConfig: rest.TLSClientConfig{Insecure: true}}
 	if l.client, err = kubernetes.NewForConfig(l.config); err != nil {
 		return err
 	}
-	if err := l.awaitAPIServer(ctx); err != nil {
-		return err
-	}
-	_, err = l.launch(nil, "kube-controller-manager",
+	return l.awaitAPIServer(ctx)
+}
+
+// startControllerManager starts the controllers that turn Deployments into pods and EndpointSlices.
+func (l *lab) startControllerManager(context.Context) error {
+	_, err := l.launch(nil, "kube-controller-manager",
 		"--kubeconfig="+l.kubeconfig, "--leader-elect=false", "--secure-port=0",
 		"--controllers=deployment-controller,replicaset-controller,endpointslice-controller,namespace-controller,garbage-collector-controller")
 	return err
@@ -76,7 +86,7 @@ func (l *lab) startAPIServer(ctx context.Context) error {
 // runAPIServer starts the API server itself, which has its data in etcd.
 func (l *lab) runAPIServer() (err error) {
 	l.apiServer, err = l.launch(nil, "kube-apiserver",
-		"--etcd-servers=http://127.0.0.1:2379", "--bind-address=127.0.0.1", "--advertise-address="+nodeAddress, "--secure-port=6443", "--cert-dir="+l.path("certs"),
+		"--etcd-servers="+l.etcdURL(), "--bind-address=127.0.0.1", "--advertise-address="+nodeAddress, fmt.Sprint("--secure-port=", l.apiPort()), "--cert-dir="+l.path("certs"),
 		"--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file="+l.path("accounts.key"), "--service-account-signing-key-file="+l.path("accounts.key"),
 		"--token-auth-file="+l.path("tokens.csv"), "--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/16",
 		"--disable-admission-plugins=ServiceAccount", "--endpoint-reconciler-type=none",

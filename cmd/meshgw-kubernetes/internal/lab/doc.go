@@ -8,5 +8,6 @@
 //   - mesh_test.go runs the nodes and the controllers, and door_test.go connects the controllers to the API server.
 //
 // suite_test.go runs the Gateway API conformance suite. faults_test.go injects failures, and figures_test.go measures
-// rollouts and a large cluster. Both use the sample application in shop_test.go.
+// rollouts and a large cluster. Both use the sample application in shop_test.go. clusters_test.go adds a second API
+// server, for failover between clusters.
 package lab

@@ -22,7 +22,7 @@ type door struct {
 }
 
 func openDoor(l *lab) (*door, error) {
-	target, err := url.Parse(apiServer)
+	target, err := url.Parse(l.apiURL())
 	if err != nil {
 		return nil, err
 	}

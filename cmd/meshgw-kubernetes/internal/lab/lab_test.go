@@ -26,6 +26,11 @@ type lab struct {
 	client     *kubernetes.Clientset
 	objects    client.Client // of the Gateway API, too
 
+	definitions      string // the folder of the Gateway API's custom resources
+	sharedNamespaces string // the flag of the controllers
+	portOffset       int    // added to the ports of etcd and the API server
+
+	etcd      *exec.Cmd
 	apiServer *exec.Cmd
 	door      *door // by which the controllers reach the API server
 	nodes     []*process
@@ -40,9 +45,10 @@ func TestMain(m *testing.M) {
 	bin := flag.String("lab.bin", "", "folder of etcd, kube-apiserver, kube-controller-manager, echo-basic, meshgw and meshgw-kubernetes")
 	definitions := flag.String("lab.definitions", "", "folder of the Gateway API's custom resources")
 	manifest := flag.String("lab.manifest", "", "deploy/kubernetes/gateway-api.yaml")
+	shared := flag.String("lab.shared-namespaces", "", "--shared-namespaces of the controllers")
 	flag.Parse()
-	here = &lab{bin: *bin, manifest: *manifest}
-	code, err := runLab(m, *definitions)
+	here = &lab{bin: *bin, manifest: *manifest, definitions: *definitions, sharedNamespaces: *shared}
+	code, err := runLab(m)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "lab:", err)
 		os.Exit(1)
@@ -50,7 +56,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func runLab(m *testing.M, definitions string) (code int, err error) {
+func runLab(m *testing.M) (code int, err error) {
 	if err := enterNamespace(); err != nil {
 		return 0, err
 	}
@@ -61,7 +67,8 @@ func runLab(m *testing.M, definitions string) (code int, err error) {
 	}
 	for _, start := range []func(context.Context) error{
 		here.startAPIServer,
-		func(ctx context.Context) error { return here.define(ctx, definitions) },
+		here.startControllerManager,
+		func(ctx context.Context) error { return here.define(ctx, here.definitions) },
 		func(ctx context.Context) error { return here.define(ctx, filepath.Dir(here.manifest)) },
 		(&kubelet{lab: here}).run,
 		(&balancer{lab: here}).start,

@@ -68,8 +68,8 @@ func (l *lab) startMesh(ctx context.Context) error {
 	return nil
 }
 
-// startControllers starts two copies of the controller, and makes its GatewayClass.
-func (l *lab) startControllers(ctx context.Context) (err error) {
+// connect creates the client for objects. The definitions must be installed first.
+func (l *lab) connect() (err error) {
 	scheme := runtime.NewScheme()
 	if err := clientgoscheme.AddToScheme(scheme); err != nil {
 		return err
@@ -77,7 +77,13 @@ func (l *lab) startControllers(ctx context.Context) (err error) {
 	if err := gateway.Install(scheme); err != nil {
 		return err
 	}
-	if l.objects, err = client.New(l.config, client.Options{Scheme: scheme}); err != nil {
+	l.objects, err = client.New(l.config, client.Options{Scheme: scheme})
+	return err
+}
+
+// startControllers starts two copies of the controller, and makes its GatewayClass.
+func (l *lab) startControllers(ctx context.Context) (err error) {
+	if err := l.connect(); err != nil {
 		return err
 	}
 	if err := l.install(ctx); err != nil {
@@ -156,7 +162,7 @@ func (l *lab) startController() error {
 	l.started++
 	name := fmt.Sprintf("controller-%d", l.started)
 	cmd, err := l.command(name, []string{"KUBECONFIG=" + l.door.kubeconfig, "MESHGW_TOKEN=" + programToken}, "meshgw-kubernetes", "--admin", "http://"+nodeAt(1)+":9901",
-		"--ingress-class", "nginx", "--publish-status", "--local-services", "cluster.local",
+		"--ingress-class", "nginx", "--publish-status", "--local-services", "cluster.local", "--shared-namespaces", l.sharedNamespaces,
 		"--scaler", "") // the copies share their addresses with each other and with the load balancers
 	if err != nil {
 		return err

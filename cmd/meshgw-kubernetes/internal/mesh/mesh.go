@@ -32,6 +32,8 @@ type Mesh struct {
 	table    source.Table
 	compared time.Time
 
+	remoteSets    map[string]bool
+	nameCheck     nameCheck
 	lacksByStatus bool // see LacksByStatus
 }
 
@@ -109,6 +111,15 @@ func (m *Mesh) LacksByStatus(ctx context.Context, now time.Time) (bool, error) {
 	return m.lacksByStatus, err
 }
 
+// RemoteSets returns the names of the endpoint sets in which another region has a part, as of the last comparison with
+// the mesh. The caller must not modify the result.
+func (m *Mesh) RemoteSets(ctx context.Context, now time.Time) (map[string]bool, error) {
+	if err := m.refresh(ctx, now); err != nil {
+		return nil, err
+	}
+	return m.remoteSets, nil
+}
+
 // refresh reads the mesh again if that is due.
 func (m *Mesh) refresh(ctx context.Context, now time.Time) error {
 	if now.Sub(m.compared) < compareEvery {
@@ -134,6 +145,9 @@ func (m *Mesh) compare(ctx context.Context) error {
 	if name != m.source || source.OwnNode(&all).Node.Region != m.Region {
 		return ErrMoved
 	}
+	if err := m.checkTokenName(ctx, &all); err != nil {
+		return err
+	}
 	sets, err := m.client.EndpointSets(ctx)
 	if err != nil {
 		return err
@@ -144,8 +158,12 @@ func (m *Mesh) compare(ctx context.Context) error {
 	}
 	m.sets.Known = map[string]string{}
 	m.secrets.Known = map[string]string{}
+	m.remoteSets = map[string]bool{}
 	for _, s := range sets {
-		if s.Region == m.Region && s.Source == m.source {
+		switch {
+		case s.Region != m.Region:
+			m.remoteSets[s.Name] = true
+		case s.Source == m.source:
 			m.sets.Known[s.Name] = strings.Join(s.Addresses, " ")
 		}
 	}

@@ -28,6 +28,12 @@ type node struct {
 	digest  string   // of the table
 	version string   // of meshgw
 	region  string
+
+	tableVersion uint64
+	others       []api.MeshNode // the other members
+	sets         []api.EndpointSet
+	routes       []api.RouteSummary
+	lists        int // how often the routes were listed
 }
 
 func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -40,8 +46,18 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "GET /v1/caller":
 		answer = api.Caller{Name: "kubernetes@127.0.0.1", Role: api.RoleSource}
 	case "GET /v1/mesh":
-		answer = api.Mesh{Node: "n", Members: []api.MeshNode{{Node: api.Node{Name: "n", Version: n.version, Region: n.region}, Status: api.MemberAlive, Routes: api.RoutesVersion{Digest: n.digest}}}}
-	case "GET /v1/endpoint-sets", "GET /v1/secrets":
+		self := api.MeshNode{
+			Node:   api.Node{Name: "n", Version: n.version, Region: n.region},
+			Status: api.MemberAlive,
+			Routes: api.RoutesVersion{Version: n.tableVersion, Digest: n.digest},
+		}
+		answer = api.Mesh{Node: "n", Members: append([]api.MeshNode{self}, n.others...)}
+	case "GET /v1/routes/list":
+		n.lists++
+		answer = n.routes
+	case "GET /v1/endpoint-sets":
+		answer = n.sets
+	case "GET /v1/secrets":
 		answer = []string{}
 	case "POST /v1/secrets":
 		answer = api.NewProblem(http.StatusConflict, "no gossip key")
