@@ -25,6 +25,13 @@ secret: ""
 # Nodes are named REGION-POD, for example eu-meshgw-0. Regions need it to take over for each other.
 meshCertificates: ""
 
+# A load balancer for each node, for clusters that cannot reach each other's pods. The load balancers need fixed IP
+# addresses, and must carry TCP and UDP on one port. This needs meshCertificates.
+meshServices:
+  nodes: [] # one entry for each pod, in order, such as {ip: 203.0.113.10, annotations: {}}
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: [] # must include the addresses from which the nodes of all clusters connect
+
 # A secret with tls.crt and tls.key, to serve HTTPS at port 443. For automatic certificates, set
 # settings.MESHGW_TLS to auto instead.
 tls: ""
@@ -68,6 +75,7 @@ kubernetes:
     limits: {memory: 1Gi}
   podLabels: {}
   podAnnotations: {}
+  sharedNamespaces: [] # the namespaces whose annotated Services fail over between clusters, or ["*"] for all
   localServices: "" # the cluster's domain, such as cluster.local: each Gateway gets a Service in its own namespace, too
   ingress:
     class: "" # NAME,... of the classes whose Ingresses are served as by ingress-nginx, such as nginx; empty = none

@@ -24,6 +24,8 @@ func TestTheChart(t *testing.T) {
 				{"values of 0.6.0 keep working", upgradeOldValues},
 				{"reused values never cost the security defaults", reuseOldDefaults},
 				{"a new pod joins after a key rotation", rotateKey},
+				{"each node gets its own address", giveAddresses},
+				{"values that cannot form a mesh are refused", refuseBrokenMeshes},
 			} {
 				t.Run(test.name, func(t *testing.T) {
 					c := shared
@@ -89,6 +91,10 @@ func turnSwitches(c cluster) {
 		"kubernetes: {enabled: true, resources: {limits: {memory: 2Gi}}}":                          `"memory":"2Gi"`,
 		"{http3: true, kubernetes: {enabled: true, ingress: {class: nginx}}}":                      `"--http3"`,
 		"{kubernetes: {enabled: true}, metrics: {serviceMonitor: {enabled: true}}}":                "ServiceMonitor/meshgw-kubernetes",
+
+		"{meshCertificates: c, kubernetes: {enabled: true, sharedNamespaces: [a, b]}}": `"--shared-namespaces=a,b"`,
+		`{meshCertificates: c, kubernetes: {enabled: true, sharedNamespaces: "*"}}`:    `"--shared-namespaces=*"`,
+		"{meshCertificates: c, replicas: 1, meshServices: {nodes: [{ip: 192.0.2.1}]}}": "Service/meshgw-mesh-0",
 	} {
 		c.upgrade(currentChart, values)
 		if got := c.specs(); got == plain || !strings.Contains(got, want) {

@@ -96,19 +96,38 @@ func (p *pod) mountVolumes() {
 	}
 	for _, v := range p.spec.Volumes {
 		source := v.Secret
-		read := func(key string) string { return p.c.secret(source.SecretName, key) }
 		if source == nil {
 			source = v.ConfigMap
-			read = func(key string) string {
-				return p.c.kubectl("get", "configmap", source.Name, "-o", "jsonpath={.data."+key+"}")
-			}
 		}
 		// In a pod, root owns the file and the node reads it through its group. Here the node's user owns it.
 		mode := source.DefaultMode&^0o070 | 0o200
-		for _, item := range source.Items {
-			write(p.c.t, filepath.Join(paths[v.Name], item.Path), read(item.Key), mode)
+		for path, content := range p.c.files(source) {
+			write(p.c.t, filepath.Join(paths[v.Name], path), content, mode)
 		}
 	}
+}
+
+// files returns the content of a volume by path. A volume without items has all keys of its Secret or ConfigMap.
+func (c cluster) files(source *volumeSource) map[string]string {
+	c.t.Helper()
+	object := struct{ Data map[string]string }{map[string]string{}}
+	if source.SecretName == "" {
+		c.get("configmap/"+source.Name, &object)
+	} else {
+		var secret struct{ Data map[string][]byte }
+		c.get("secret/"+source.SecretName, &secret)
+		for key, content := range secret.Data {
+			object.Data[key] = string(content)
+		}
+	}
+	if len(source.Items) == 0 {
+		return object.Data
+	}
+	files := map[string]string{}
+	for _, item := range source.Items {
+		files[item.Path] = object.Data[item.Key]
+	}
+	return files
 }
 
 func (p *pod) environ() (all []string) {

@@ -76,6 +76,7 @@ func TestTheChartAgainstTheSchemasOfKubernetes(t *testing.T) {
 	c, check := loadChart(t), newChecker(t)
 	for name, values := range map[string]string{
 		"defaults":      "",
+		"two clusters":  "{meshCertificates: certs, meshServices: {nodes: [{ip: 192.0.2.1, annotations: {a: b}}, {ip: 192.0.2.2}], loadBalancerClass: example.com/lb, loadBalancerSourceRanges: [192.0.2.0/24]}, kubernetes: {enabled: true, sharedNamespaces: [shop]}}",
 		"all of a kind": "{region: us, replicas: 5, join: [a, b], secret: s, meshCertificates: certs, tls: web, http3: true, service: {type: ClusterIP, annotations: {a: b}}, settings: {MESHGW_SHED_CPU: 0.9}, storage: {size: 2Gi, className: fast}, podAnnotations: {a: b}, nodeSelector: {disk: ssd}, tolerations: [{key: a, operator: Exists}], affinity: {nodeAffinity: {}}, imagePullSecrets: [{name: pull}], hostNetwork: true, priorityClassName: high, podLabels: {a: b}, metrics: {enabled: true}, extraEnv: [{name: A, value: b}], extraEnvFrom: [{secretRef: {name: a}}], extraVolumes: [{name: a, emptyDir: {}}], extraVolumeMounts: [{name: a, mountPath: /a}], extraPorts: [{containerPort: 5432}], kubernetes: {enabled: true, replicas: 3, image: a/b, controllerName: example.com/b, service: {type: NodePort}, podAnnotations: {a: b}, installPolicyDefinition: false, ingress: {class: a, service: {loadBalancerIP: 192.0.2.1}, separate: [{class: b}]}}}",
 	} {
 		objects, err := render(t, c, values)

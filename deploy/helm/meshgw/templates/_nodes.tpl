@@ -45,7 +45,11 @@ every template must work without the values that a later chart has added.
 - {name: MESHGW_JOIN_ONLY, value: "true"}
 {{- end }}
 - {name: MESHGW_NODE, value: {{ $node | quote }}} # eu-meshgw-0, also in its certificate
+{{- if include "meshgw.meshAddresses" . }}
+- {name: MESHGW_CONFIG, value: /etc/meshgw/$(POD_NAME).yaml} # has the address to advertise
+{{- else }}
 - {name: MESHGW_ADVERTISE, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+{{- end }}
 - {name: MESHGW_PROFILE, value: wan}
 - {name: MESHGW_DATA_DIR, value: /data}
 - {name: MESHGW_KEYRING, value: /data/keyring.json}

@@ -118,6 +118,9 @@ spec:
             {{- with .Values.kubernetes.service }}
             - {{ printf "--service=%s" (toJson .) | quote }}
             {{- end }}
+            {{- with .Values.kubernetes.sharedNamespaces }}
+            - {{ printf "--shared-namespaces=%s" (join "," .) | quote }}
+            {{- end }}
             {{- with .Values.kubernetes.localServices }}
             - {{ printf "--local-services=%s" . | quote }}
             {{- end }}

@@ -3,6 +3,11 @@
 {{- fail "http3 needs tls, settings.MESHGW_TLS or kubernetes.enabled" }}
 {{- end }}
 {{- include "meshgw.checkDefaults" . }}
+{{- include "meshgw.checkMesh" . }}
+{{- $addresses := include "meshgw.meshAddresses" . }}
+{{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
+{{- /* A node reads its address only when it starts, so a change must restart the pods. */}}
+{{- with $addresses }}{{ $_ := set $annotations "meshgw.github.io/mesh-addresses" . }}{{ end }}
 {{- $seconds := dict "minReadySeconds" 30 "preStopSeconds" 30 }}
 {{- range $key, $value := pick .Values "minReadySeconds" "preStopSeconds" }}{{ $_ := set $seconds $key $value }}{{ end }}
 {{- $ports := include "meshgw.containerPorts" . }}
@@ -34,7 +39,7 @@ spec:
     metadata:
       labels: {{- include "meshgw.labels" . | nindent 8 }}
         {{- include "meshgw.podLabels" (list .Values.podLabels "podLabels") | nindent 8 }}
-      {{- with .Values.podAnnotations }}
+      {{- with $annotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
@@ -115,7 +120,7 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
-        - {name: config, configMap: {name: {{ $name }}, defaultMode: 0440, items: [{key: tokens, path: tokens}]}}
+        - {name: config, configMap: {name: {{ $name }}, defaultMode: 0440{{ if not $addresses }}, items: [{key: tokens, path: tokens}]{{ end }}}}
         - {name: keyring, secret: {secretName: {{ include "meshgw.secret" . | quote }}, defaultMode: 0440, items: [{key: keyring.json, path: keyring.json}]}}
         {{- with .Values.meshCertificates }}
         - {name: certs, secret: {secretName: {{ . | quote }}, defaultMode: 0440}}
