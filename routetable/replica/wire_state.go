@@ -59,7 +59,8 @@ func (s *state) appendState(b []byte, has map[string]uint64, whole bool) []byte 
 			if at == len(s.entries) || s.entries[at] != w.entry {
 				at, _ = s.entries.find(w.ID)
 			}
-			if at < len(s.entries) && s.entries[at] == w.entry {
+			// Two changesets share an entry if a node has lost its disk and has reused a version.
+			if at < len(s.entries) && s.entries[at] == w.entry && !sent[at] {
 				current = protowire.AppendVarint(current, uint64(i))
 				sent[at] = true
 				at++
@@ -129,9 +130,13 @@ func (p *wireState) add(e *entry) error {
 	return nil
 }
 
-// sort sorts the entries and returns an error for duplicates.
+// sort sorts the entries, and returns an error if an object has two different entries. It drops equal entries, which
+// the files, backups and messages of release 0.8.0 can have.
 func (p *wireState) sort() error {
 	slices.SortFunc(p.entries, func(a, b *entry) int { return a.Compare(b.ID) })
+	p.entries = slices.CompactFunc(p.entries, func(a, b *entry) bool {
+		return a.ID == b.ID && a.stamp == b.stamp && a.sum == b.sum
+	})
 	for i, e := range p.entries {
 		if i > 0 && p.entries[i-1].ID == e.ID {
 			return wireErrorf("invalid", "object %s twice", e.ID)
