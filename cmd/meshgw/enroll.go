@@ -17,6 +17,7 @@ import (
 	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/enroll"
 	"github.com/meshgw/meshgw/internal/enroll/setup"
+	"github.com/meshgw/meshgw/internal/text/envvar"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 	"github.com/meshgw/meshgw/node/config"
 )
@@ -121,7 +122,6 @@ func addSetupFlags(cmd *cobra.Command, more ...string) func() setup.Options {
 		defaults["profile"] = "the profile of the inviting node"
 	}
 	given := map[string][]string{}
-	var offered []config.Setting
 	for _, s := range config.Settings() {
 		if absent := defaults[s.Flag]; absent != "" {
 			s.Default = ""
@@ -129,17 +129,38 @@ func addSetupFlags(cmd *cobra.Command, more ...string) func() setup.Options {
 		}
 		if slices.Contains(flags, s.Flag) {
 			addSetting(cmd, s, given)
-			offered = append(offered, s)
 		}
 	}
 	return func() setup.Options {
-		for _, s := range offered {
-			// The node would use these variables too. MESHGW_ADMIN is left out, because it may name another node.
-			if value := os.Getenv(s.Env()); value != "" && given[s.Flag] == nil && s.Flag != "admin" {
-				given[s.Flag] = []string{value}
-			}
+		addEnvironment(given, flags, cmd.ErrOrStderr())
+		return setup.Options{
+			Config:  cmp.Or(*file, envvar.Bare(os.Getenv("MESHGW_CONFIG"))),
+			Flags:   given,
+			Environ: os.Environ(),
+			NoStart: *noStart,
 		}
-		return setup.Options{Config: cmp.Or(*file, os.Getenv("MESHGW_CONFIG")), Flags: given, NoStart: *noStart}
+	}
+}
+
+// addEnvironment adds the variables of the offered flags to given, and names the variables of all other settings. Those
+// are not stored, because they can be secret and all users can read the settings file.
+func addEnvironment(given map[string][]string, offered []string, warnings io.Writer) {
+	for _, s := range config.Settings() {
+		value := envvar.Bare(os.Getenv(s.Env()))
+		switch {
+		case value == "" || given[s.Flag] != nil:
+		case s.Flag == "admin":
+			printf(
+				warnings,
+				"warning: %s is not stored, because it may name another node. To store it, use --admin.\n",
+				s.Env(),
+			)
+		case slices.Contains(offered, s.Flag):
+			given[s.Flag] = []string{value}
+		default:
+			const format = "warning: %s is not stored. Set it in the node's environment too, or set %s in the settings file.\n"
+			printf(warnings, format, s.Env(), s.Key)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/meshgw/meshgw/internal/text/envvar"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 )
 
@@ -13,23 +14,10 @@ func environment(environ []string) map[string]string {
 	env := map[string]string{}
 	for _, pair := range environ {
 		if name, value, ok := strings.Cut(pair, "="); ok && strings.HasPrefix(name, envPrefix) {
-			env[name] = bare(value)
+			env[name] = envvar.Bare(value)
 		}
 	}
 	return env
-}
-
-// bare returns value as its author meant it: docker run --env-file keeps the quotes around a value,
-// and the line ends of Windows.
-func bare(value string) string {
-	value = strings.TrimRight(value, "\r")
-	for _, quote := range []string{`"`, "'"} {
-		inner, quoted := strings.CutPrefix(value, quote)
-		if quoted && inner != "" && strings.Index(inner, quote) == len(inner)-1 {
-			return strings.TrimSuffix(inner, quote)
-		}
-	}
-	return value
 }
 
 // mistypedVariables returns a warning for each variable that looks like a misspelt one. Others are no

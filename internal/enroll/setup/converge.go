@@ -21,7 +21,7 @@ func (m *machine) readMember() (*enroll.Member, config.Config, error) {
 	if name := m.options.Flags["node"]; name != nil {
 		flags["node"] = name
 	}
-	cfg, err := config.Load(flags, nil, m.existingConfig())
+	cfg, err := config.Load(flags, m.options.environ(), m.existingConfig())
 	if err != nil {
 		return nil, cfg, err
 	}

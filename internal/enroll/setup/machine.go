@@ -44,7 +44,7 @@ func inspect(ctx context.Context, o Options) (*machine, error) {
 	m := &machine{options: o}
 	m.Config = absolute(cmp.Or(o.Config, ofService, membership.SettingsFile))
 	m.HasService = m.Config == ofService
-	if m.settings, err = readSettings(m.Config, o.Flags); err != nil {
+	if m.settings, err = readSettings(m.Config, o.Flags, o.environ()); err != nil {
 		return nil, err
 	}
 	fallback := filepath.Join(filepath.Dir(m.Config), "meshgw-data")

@@ -23,15 +23,16 @@ type settings struct {
 	edited   []string // the keys that were set or removed
 }
 
-// readSettings reads a file, which need not exist. It reports mistakes in the file and in the flags as the node would.
-func readSettings(path string, flags map[string][]string) (*settings, error) {
+// readSettings reads a file, which need not exist. It reports mistakes in the file, the flags and the environment as
+// the node would.
+func readSettings(path string, flags map[string][]string, environ []string) (*settings, error) {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		path = ""
 	} else if err != nil {
 		return nil, withSudoHint(err)
 	}
-	if _, err := config.Load(flags, nil, path); errors.Is(err, config.ErrSettings) {
+	if _, err := config.Load(flags, environ, path); errors.Is(err, config.ErrSettings) {
 		return nil, err
 	}
 	var document yaml.Node
@@ -149,7 +150,7 @@ func (s *settings) encode() ([]byte, error) { return yaml.Dump(s.document) }
 
 // load returns the configuration of the edited file with these flags. The keyring may not exist yet, so a
 // placeholder is used.
-func (s *settings) load(flags map[string][]string, dataDir string) (config.Config, error) {
+func (s *settings) load(flags map[string][]string, environ []string, dataDir string) (config.Config, error) {
 	dir, err := scratchDir(dataDir)
 	if err != nil {
 		return config.Config{}, withSudoHint(err)
@@ -165,7 +166,7 @@ func (s *settings) load(flags map[string][]string, dataDir string) (config.Confi
 		return config.Config{}, fmt.Errorf("check the new settings: %w", err)
 	}
 	flags["keyring"] = []string{keyring}
-	return config.Load(flags, nil, file)
+	return config.Load(flags, environ, file)
 }
 
 // scratchDir creates a temporary directory. A container may have no /tmp, so it falls back to the data directory,

@@ -25,6 +25,7 @@ import (
 type Options struct {
 	Config  string              // the settings file; if empty, the file of the systemd unit, or meshgw.yaml
 	Flags   map[string][]string // node settings to write, by flag name
+	Environ []string            // the environment, as os.Environ returns it; it is validated, but not written
 	NoStart bool
 	Force   bool // join even if the machine belongs to a mesh
 
@@ -364,7 +365,7 @@ func (m *machine) check() (config.Config, error) {
 			flags[flag] = []string{value}
 		}
 	}
-	cfg, err := m.settings.load(flags, m.dataDir)
+	cfg, err := m.settings.load(flags, m.options.environ(), m.dataDir)
 	m.Node = cfg.Node.Name
 	m.Region = cfg.Node.Region
 	cfg.Gossip.KeyringFile = m.inDataDir(keyringFile)
