@@ -3,6 +3,7 @@ package admin
 import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // Bans manages the bans of the mesh. It must be safe for concurrent use. Errors are
@@ -17,12 +18,14 @@ func (s *Server) banCalls() []admincalls.Call {
 	return admincalls.Group("Bans", []admincalls.Call{
 		{
 			Pattern: "GET /v1/bans", ID: "listBans", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs:  datastate.Incomplete,
 			About:  "List the active bans.",
 			Result: []api.Ban{},
 			Handle: show(s.node, Bans.Bans),
 		},
 		{
 			Pattern: "POST /v1/bans", ID: "addBan", Since: "0.1.0", Roles: admincalls.Write,
+			Needs:  datastate.Empty,
 			About:  "Ban an address or network on all nodes. The ban replaces an earlier ban of the same network.",
 			Params: admincalls.WaitParams(),
 			Body:   api.BanRequest{}, Result: api.Ban{},
@@ -37,6 +40,7 @@ func (s *Server) banCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/bans/remove", ID: "removeBan", Since: "0.1.0", Roles: admincalls.Write,
+			Needs:  datastate.Incomplete,
 			About:  "Lift a ban before it ends.",
 			Params: admincalls.WaitParams(),
 			Body:   api.UnbanRequest{}, Result: api.Ban{},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 func (s *Server) nodeCalls() []admincalls.Call {
@@ -19,18 +20,21 @@ func (s *Server) nodeCalls() []admincalls.Call {
 	return admincalls.Group("Nodes", []admincalls.Call{
 		{
 			Pattern: "POST /v1/drain", ID: "drain", Since: "0.1.0", Roles: admincalls.Write,
+			Needs:  datastate.Any,
 			About:  "Take this node out of rotation.",
 			Result: api.Node{},
 			Handle: s.changeNode(func() error { s.node.Drain(); return nil }),
 		},
 		{
 			Pattern: "POST /v1/undrain", ID: "undrain", Since: "0.1.0", Roles: admincalls.Write,
+			Needs:  datastate.Any,
 			About:  "Put this node back into rotation.",
 			Result: api.Node{},
 			Handle: s.changeNode(func() error { s.node.Undrain(); return nil }),
 		},
 		{
 			Pattern: "POST /v1/nodes/{name}/drain", ID: "drainNode", Since: "0.2.0", Roles: admincalls.Write,
+			Needs:    datastate.Any,
 			About:    "Take the named node out of rotation.",
 			Params:   name,
 			Result:   api.Node{},
@@ -40,6 +44,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/nodes/{name}/keep-drained", ID: "keepNodeDrained", Since: "0.6.0",
 			Roles:    admincalls.Write,
+			Needs:    datastate.Any,
 			About:    "Take the named node out of rotation until it is undrained, even if it restarts.",
 			Params:   name,
 			Result:   api.Node{},
@@ -48,6 +53,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/nodes/{name}/undrain", ID: "undrainNode", Since: "0.2.0", Roles: admincalls.Write,
+			Needs:    datastate.Any,
 			About:    "Put the named node back into rotation.",
 			Params:   name,
 			Result:   api.Node{},
@@ -56,6 +62,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/mesh/failed", ID: "listFailedMembers", Since: "0.5.0", Roles: admincalls.Readers,
+			Needs: datastate.Any,
 			About: "List the failed members. The node also asks the other nodes, which know the members that failed " +
 				"before it joined.",
 			Result: []api.Member{},
@@ -65,6 +72,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/nodes/{name}/remove", ID: "removeNode", Since: "0.4.0", Roles: admincalls.Write,
+			Needs:  datastate.Any,
 			About:  "Remove a node that has failed or left from the mesh.",
 			Params: name,
 			Result: api.Member{},
@@ -79,6 +87,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/reload", ID: "reload", Since: "0.1.0", Roles: admincalls.Write,
+			Needs: datastate.Any,
 			About: "Make this node read its settings, certificates, keys, admin tokens and route file again. " +
 				"`restart_for` in the status lists the changed settings that need a restart.",
 			Result:   api.Node{},
@@ -87,6 +96,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/weight", ID: "setWeight", Since: "0.1.0", Roles: admincalls.Write,
+			Needs: datastate.Any,
 			About: "Set the relative capacity of this node until it restarts.",
 			Body:  api.Weight{}, Result: api.Node{},
 			Statuses: admincalls.Statuses{422: "The weight is out of range."},
@@ -94,6 +104,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/chaos/clock", ID: "shiftClock", Since: "0.1.0", Roles: admincalls.Write,
+			Needs: datastate.Any,
 			About: "Shift the clock of this node, for tests.",
 			Body:  api.Clock{}, Result: api.Node{},
 			Statuses: admincalls.Statuses{

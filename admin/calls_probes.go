@@ -10,18 +10,21 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/openapi"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 func (s *Server) probeCalls(metrics prometheus.Gatherer) []admincalls.Call {
 	return admincalls.Group("Probes and descriptions", []admincalls.Call{
 		{
 			Pattern: "GET /healthz", ID: "checkLiveness", Since: "0.1.0", Roles: admincalls.AllRoles,
+			Needs:  datastate.Any,
 			About:  "Check that the process is running. This liveness probe needs no token.",
 			Result: "", Media: "text/plain",
 			Handle: raw(s.healthz),
 		},
 		{
 			Pattern: "GET /readyz", ID: "checkReadiness", Since: "0.1.0", Roles: admincalls.AllRoles,
+			Needs:  datastate.Any,
 			About:  "Check that the node should get traffic. This readiness probe needs no token.",
 			Result: "", Media: "text/plain",
 			Statuses: admincalls.Statuses{
@@ -34,6 +37,7 @@ func (s *Server) probeCalls(metrics prometheus.Gatherer) []admincalls.Call {
 			ID:      "getMetrics",
 			Since:   "0.1.0",
 			Roles:   admincalls.Readers,
+			Needs:   datastate.Any,
 			About:   "Get the metrics in the Prometheus text format. A client can request OpenMetrics with the Accept header.",
 			Result:  "",
 			Media:   "text/plain",
@@ -41,12 +45,14 @@ func (s *Server) probeCalls(metrics prometheus.Gatherer) []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/routes/schema", ID: "getRouteSchema", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs:  datastate.Any,
 			About:  "Get the JSON Schema of route files, for editors.",
 			Result: map[string]any{}, Media: "application/schema+json",
 			Handle: raw(schema),
 		},
 		{
 			Pattern: "GET /v1/openapi.json", ID: "getOpenAPI", Since: "0.4.0", Roles: admincalls.Readers,
+			Needs:  datastate.Any,
 			About:  "Get the OpenAPI description of this API.",
 			Result: map[string]any{},
 			Handle: raw(describeAPI),
@@ -57,7 +63,11 @@ func (s *Server) probeCalls(metrics prometheus.Gatherer) []admincalls.Call {
 // pageCalls are for people, so the OpenAPI description leaves them out.
 func (s *Server) pageCalls() []admincalls.Call {
 	page := func(path string, serve http.HandlerFunc) admincalls.Call {
-		return admincalls.Call{Pattern: "GET " + path, Since: "0.1.0", Roles: admincalls.Readers, Handle: raw(serve)}
+		return admincalls.Call{
+			Pattern: "GET " + path, Since: "0.1.0", Roles: admincalls.Readers,
+			Needs:  datastate.Any,
+			Handle: raw(serve),
+		}
 	}
 	return []admincalls.Call{
 		page("/{$}", s.page),

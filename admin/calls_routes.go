@@ -3,6 +3,7 @@ package admin
 import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -17,6 +18,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 	return admincalls.Group("Routes", []admincalls.Call{
 		{
 			Pattern: "GET /v1/routes", ID: "getRoutes", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs: datastate.Incomplete,
 			About: "Get the route table as a route file. The response is JSON, or YAML if you send `Accept: " +
 				"application/yaml`. Only the role `write` sees values that may be secret.",
 			Params: []admincalls.Param{
@@ -34,6 +36,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/routes/backup", ID: "backUpRoutes", Since: "0.7.0", Roles: admincalls.Readers,
+			Needs: datastate.Damaged,
 			About: "Get the current route table as `GET /v1/routes` does, and also the controllers that own its " +
 				"objects, in `owners`. Applying the response restores both.",
 			Result: routetable.Spec{},
@@ -41,6 +44,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/routes", ID: "applyRoutes", Since: "0.1.0", Roles: admincalls.Write | admincalls.Source,
+			Needs: datastate.Empty,
 			About: "Apply a route file to the whole mesh. The file's objects are created or replaced by name, and " +
 				"other objects stay.",
 			Params: changeParams(scopeParams(), writeParams(), trialParams()),
@@ -57,6 +61,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/routes/validate", ID: "validateRoutes", Since: "0.1.0",
 			Roles: admincalls.Write | admincalls.Source,
+			Needs: datastate.Any,
 			About: "Validate a route file without applying it.",
 			Body:  routetable.Spec{}, Result: api.Validation{},
 			Statuses: admincalls.Statuses{422: invalid},
@@ -65,6 +70,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/routes/check", ID: "checkRoutes", Since: "0.2.0",
 			Roles:  admincalls.Write | admincalls.Source,
+			Needs:  datastate.Empty,
 			About:  "Ask all nodes whether they could serve a route file. Nothing is changed.",
 			Params: changeParams(scopeParams(), []admincalls.Param{ifMatchParam()}),
 			Query:  changeRules,
@@ -75,12 +81,14 @@ func (s *Server) routeCalls() []admincalls.Call {
 		s.routesWaitCall(),
 		{
 			Pattern: "GET /v1/routes/list", ID: "listRoutes", Since: "0.4.0", Roles: admincalls.Readers,
+			Needs:  datastate.Any,
 			About:  "List the routes with their hosts, conditions and actions.",
 			Result: []api.RouteSummary{},
 			Handle: show(s.routes, RouteLister.ListRoutes),
 		},
 		{
 			Pattern: "POST /v1/routes/delete", ID: "deleteRoute", Since: "0.4.0", Roles: admincalls.Write,
+			Needs:  datastate.Incomplete,
 			About:  "Delete one route, and keep all other objects.",
 			Params: changeParams(routeName, writeParams(), trialParams()),
 			Query:  changeRules,
@@ -95,6 +103,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/routes/history", ID: "listRouteChanges", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs: datastate.Incomplete,
 			About: "List the changes of the route table, newest first. The history has the last 50 changes by users " +
 				"and the last 50 changes by controllers.",
 			Result: []api.Changeset{},
@@ -102,6 +111,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/routes/rollback", ID: "rollBackRoutes", Since: "0.1.0", Roles: admincalls.Write,
+			Needs:  datastate.Incomplete,
 			About:  "Restore the route table of an earlier version, as a new version.",
 			Params: changeParams(versionParams(), writeParams()),
 			Query:  changeRules,
@@ -113,6 +123,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/routes/undo", ID: "undoRouteChange", Since: "0.3.0", Roles: admincalls.Write,
+			Needs:  datastate.Incomplete,
 			About:  "Revert what one version changed, and keep all other edits.",
 			Params: changeParams(versionParams(), writeParams()),
 			Query:  changeRules,
@@ -129,6 +140,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/routes/retry", ID: "retryRoutes", Since: "0.2.0", Roles: admincalls.Write,
+			Needs:    datastate.Any,
 			About:    "Serve the changes that this node quarantined after a crash.",
 			Result:   api.RoutesStatus{},
 			Statuses: admincalls.Statuses{409: "The node has no such changes."},
@@ -139,6 +151,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			ID:      "explainRoute",
 			Since:   "0.1.0",
 			Roles:   admincalls.Readers,
+			Needs:   datastate.Any,
 			About:   "Find the route that matches a request. With `mesh`, the response has the explanation of every node.",
 			Params: []admincalls.Param{
 				admincalls.Text("method", "The request's method. The default is GET."),

@@ -5,12 +5,14 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 func (s *Server) statusCalls() []admincalls.Call {
 	return admincalls.Group("Status", []admincalls.Call{
 		{
 			Pattern: "GET /v1/status", ID: "getStatus", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs: datastate.Any,
 			About: "Get the status of this node. It includes the members, the version of the route table, the " +
 				"upstreams and the load.",
 			Result: api.Status{},
@@ -18,18 +20,21 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/mesh", ID: "getMesh", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs:  datastate.Any,
 			About:  "List the members of the mesh, as this node knows them.",
 			Result: api.Mesh{},
 			Handle: show(s.node, Node.Mesh),
 		},
 		{
 			Pattern: "GET /v1/upstreams", ID: "listUpstreams", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs:  datastate.Any,
 			About:  "List the upstreams with the health of their endpoints.",
 			Result: []api.Upstream{},
 			Handle: show(s.node, func(n Node) []api.Upstream { return n.Status().Upstreams }),
 		},
 		{
 			Pattern: "GET /v1/endpoints", ID: "getEndpointUse", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs: datastate.Any,
 			About: "Ask every node whether it still uses an endpoint. Use this call to find out whether a drained " +
 				"endpoint can be stopped.",
 			Params: []admincalls.Param{admincalls.Required("url", "The endpoint's URL, as in the route file.")},
@@ -38,6 +43,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/limits", ID: "listLimits", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs: datastate.Any,
 			About: "List the limits with the keys that use them most.",
 			Params: []admincalls.Param{
 				admincalls.Text(
@@ -54,6 +60,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/limits/reset", ID: "resetLimit", Since: "0.6.0", Roles: admincalls.Write,
+			Needs: datastate.Damaged,
 			About: "Give one client its whole quota of a rate or a cost again, on all nodes.",
 			Body:  api.LimitResetRequest{}, Result: api.LimitReset{},
 			Statuses: admincalls.Statuses{
@@ -68,6 +75,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/traffic", ID: "getTraffic", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs:  datastate.Any,
 			About:  "Get the request rates and latencies of the last 10 seconds, by route, node and region.",
 			Params: []admincalls.Param{admincalls.Mesh()},
 			Result: api.Traffic{},
@@ -77,6 +85,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/traffic/history", ID: "getTrafficHistory", Since: "0.2.0", Roles: admincalls.Readers,
+			Needs: datastate.Any,
 			About: "Get the requests of the last hour in steps of 30 seconds.",
 			Params: []admincalls.Param{
 				admincalls.Mesh(),
@@ -91,6 +100,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/traffic/endpoints", ID: "getEndpointTraffic", Since: "0.5.0", Roles: admincalls.Readers,
+			Needs: datastate.Any,
 			About: "Get the requests, errors and latency of each endpoint.",
 			Params: []admincalls.Param{
 				admincalls.Mesh(),
@@ -106,6 +116,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/requests", ID: "listRequests", Since: "0.7.0", Roles: admincalls.Readers,
+			Needs: datastate.Any,
 			About: "List the newest requests that meet all given conditions, as `meshgw requests` does.",
 			Params: []admincalls.Param{
 				admincalls.Mesh(),
@@ -139,6 +150,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/requests/{id}", ID: "getRequest", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs: datastate.Any,
 			About: "Get the records of a recent request.",
 			Params: []admincalls.Param{
 				admincalls.Path("id", "The request ID, as in the header `x-request-id`."),
@@ -152,6 +164,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/doctor", ID: "getDiagnosis", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs:  datastate.Any,
 			About:  "Diagnose the whole mesh, as `meshgw doctor` does.",
 			Result: api.Diagnosis{},
 			Handle: on(s.node, func(n Node, r *request) (any, error) {
@@ -160,6 +173,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/events", ID: "listEvents", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs:  datastate.Any,
 			About:  "List recent log lines, newest first. The access log is not included.",
 			Params: []admincalls.Param{admincalls.Mesh()},
 			Result: api.Events{},
@@ -169,6 +183,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/live", ID: "streamEvents", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs: datastate.Any,
 			About: "Follow the mesh as server-sent events. The events are `status`, `mesh`, `limits`, `traffic`, " +
 				"`events` and `doctor`. Each event carries the response of `GET /v1/NAME` for the whole mesh, " +
 				"and is sent when that response changes. The event `traffic` omits the routes of each node.",
@@ -179,6 +194,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/caller", ID: "getCaller", Since: "0.2.0", Roles: admincalls.Readers,
+			Needs:  datastate.Any,
 			About:  "Get the name and role of the caller.",
 			Result: api.Caller{},
 			Handle: func(r *request) (any, error) { return r.Caller, nil },

@@ -5,6 +5,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // CertificateReplacer is implemented by a Node that gets certificates by ACME. Errors are *api.Problem.
@@ -36,6 +37,7 @@ func (s *Server) certificateCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/certificates/replacement", ID: "replaceCertificates", Since: "0.3.0",
 			Roles: admincalls.Write,
+			Needs: datastate.Damaged,
 			About: "Replace all ACME certificates and the ACME account after a compromise. If a replacement is in " +
 				"progress, nothing changes.",
 			Result: api.Replacement{},
@@ -53,6 +55,7 @@ func (s *Server) certificateCalls() []admincalls.Call {
 			ID:      "forgetCertificate",
 			Since:   "0.5.0",
 			Roles:   admincalls.Write,
+			Needs:   datastate.Incomplete,
 			About:   "Delete a certificate that was obtained on demand, on all nodes. The certificate is not revoked.",
 			Body:    api.ForgetCertificateRequest{},
 			Result:  api.ForgottenCertificate{},
@@ -73,6 +76,7 @@ func (s *Server) certificateCalls() []admincalls.Call {
 			ID:      "getCertificateStatus",
 			Since:   "0.6.0",
 			Roles:   admincalls.Readers,
+			Needs:   datastate.Incomplete,
 			About:   "Get the state of the ACME certificate of one name, with the last error and the time of the next attempt.",
 			Params:  []admincalls.Param{admincalls.Path("name", "The host name.")},
 			Result:  api.CertificateStatus{},
@@ -86,6 +90,7 @@ func (s *Server) certificateCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/certificates/retry", ID: "retryCertificate", Since: "0.6.0", Roles: admincalls.Write,
+			Needs: datastate.Damaged,
 			About: "Request the certificate of one name again now, unless a rate limit is reached. The call does " +
 				"not wait for the CA.",
 			Body: api.RetryCertificateRequest{}, Result: api.CertificateStatus{},
@@ -104,6 +109,7 @@ func (s *Server) certificateCalls() []admincalls.Call {
 			ID:      "importCertificates",
 			Since:   "0.6.0",
 			Roles:   admincalls.Write,
+			Needs:   datastate.Damaged,
 			About:   "Store existing certificates with their keys on all nodes. The mesh serves them, and renews them by ACME.",
 			Body:    api.ImportCertificatesRequest{},
 			Result:  []api.ImportedCertificate{},
@@ -121,6 +127,7 @@ func (s *Server) certificateCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "GET /v1/certificates", ID: "listCertificates", Since: "0.4.0", Roles: admincalls.Readers,
+			Needs:  datastate.Incomplete,
 			About:  "List the certificates that this node presents to clients, ordered by when they expire.",
 			Result: []api.ServedCertificate{},
 			Handle: show(s.node, CertificateLister.ServedCertificates),
@@ -128,6 +135,7 @@ func (s *Server) certificateCalls() []admincalls.Call {
 		{
 			Pattern: "GET /v1/certificates/replacement", ID: "getCertificateReplacement", Since: "0.3.0",
 			Roles:    admincalls.Readers,
+			Needs:    datastate.Incomplete,
 			About:    "Get the progress of the last replacement of certificates.",
 			Result:   api.Replacement{},
 			Statuses: admincalls.Statuses{409: noACME},

@@ -5,6 +5,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // EndpointSets is implemented by a Node that keeps endpoint sets. It must be safe for concurrent use.
@@ -29,6 +30,7 @@ func (s *Server) endpointSetCalls() []admincalls.Call {
 	return admincalls.Group("Endpoint sets and secrets", []admincalls.Call{
 		{
 			Pattern: "GET /v1/endpoint-sets", ID: "listEndpointSets", Since: "0.3.0", Roles: admincalls.Readers,
+			Needs:  datastate.Incomplete,
 			About:  "List the endpoint sets of all regions.",
 			Result: []api.EndpointSet{},
 			Handle: show(s.node, EndpointSets.EndpointSets),
@@ -36,6 +38,7 @@ func (s *Server) endpointSetCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/endpoint-sets", ID: "putEndpointSet", Since: "0.3.0",
 			Roles: admincalls.Write | admincalls.Source,
+			Needs: datastate.Empty,
 			About: "Replace the addresses of an endpoint set in this node's region.",
 			Body:  api.EndpointSetRequest{}, Result: api.EndpointSet{},
 			Statuses: admincalls.Statuses{
@@ -49,6 +52,7 @@ func (s *Server) endpointSetCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/endpoint-sets/renew", ID: "renewEndpointSets", Since: "0.5.0",
 			Roles: admincalls.Write | admincalls.Source,
+			Needs: datastate.Incomplete,
 			About: "Restart the lifetime of the endpoint sets that the caller has written to this node. Sets that " +
 				"have expired stay empty.",
 			Result: api.RenewedEndpointSets{},
@@ -59,6 +63,7 @@ func (s *Server) endpointSetCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/endpoint-sets/remove", ID: "removeEndpointSet", Since: "0.3.0",
 			Roles: admincalls.Write | admincalls.Source,
+			Needs: datastate.Incomplete,
 			About: "Remove an endpoint set from one region.",
 			Body:  api.EndpointSetRequest{}, Result: api.EndpointSet{},
 			Statuses: admincalls.Statuses{404: "The region has no such set.", 507: admincalls.DiskFull},

@@ -5,6 +5,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // Keys manages the gossip keys of the mesh. It must be safe for concurrent use. Calls may
@@ -21,6 +22,7 @@ func (s *Server) keyCalls() []admincalls.Call {
 	return admincalls.Group("Keys and certificates", []admincalls.Call{
 		{
 			Pattern: "GET /v1/keys", ID: "listKeys", Since: "0.1.0", Roles: admincalls.Readers,
+			Needs:    datastate.Any,
 			About:    "List the gossip keys by fingerprint, with the nodes that have each key.",
 			Result:   api.GossipKeys{},
 			Statuses: admincalls.Statuses{409: "Gossip is not encrypted."},
@@ -30,6 +32,7 @@ func (s *Server) keyCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/keys/install", ID: "installKey", Since: "0.1.0", Roles: admincalls.Write,
+			Needs: datastate.Any,
 			About: "Install a gossip key on all members. Without a fingerprint, the node creates a new key.",
 			Body:  api.KeyRequest{}, Result: api.KeyChange{},
 			Statuses: admincalls.Statuses{404: unknown, 409: "Gossip is not encrypted, or a node is unreachable."},
@@ -37,6 +40,7 @@ func (s *Server) keyCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/keys/use", ID: "useKey", Since: "0.1.0", Roles: admincalls.Write,
+			Needs: datastate.Any,
 			About: "Make all members encrypt with a key.",
 			Body:  api.KeyRequest{}, Result: api.KeyChange{},
 			Statuses: admincalls.Statuses{404: unknown, 409: "A node lacks the key or is unreachable."},
@@ -44,6 +48,7 @@ func (s *Server) keyCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/keys/remove", ID: "removeKey", Since: "0.1.0", Roles: admincalls.Write,
+			Needs: datastate.Any,
 			About: "Remove a gossip key from all members.",
 			Body:  api.KeyRequest{}, Result: api.KeyChange{},
 			Statuses: admincalls.Statuses{404: unknown, 409: "A node still needs the key or is unreachable."},

@@ -15,13 +15,15 @@ type router struct {
 	patterns []string // of served
 }
 
-func newRouter(calls []admincalls.Call) *router {
+// newRouter returns the router of a table. data is nil if the node is always complete.
+func newRouter(calls []admincalls.Call, data admincalls.DataStateAwaiter) *router {
 	m := &router{declared: http.NewServeMux(), served: http.NewServeMux(), patterns: []string{"/"}}
 	m.served.HandleFunc("/", notFound(m.served))
 	for _, call := range calls {
-		m.declared.Handle(call.Pattern, &callHandler{call})
+		handler := &callHandler{call: call, data: data}
+		m.declared.Handle(call.Pattern, handler)
 		if call.Handle != nil {
-			m.served.Handle(call.Pattern, &callHandler{call})
+			m.served.Handle(call.Pattern, handler)
 			m.patterns = append(m.patterns, call.Pattern)
 		}
 	}
@@ -78,7 +80,10 @@ func (m *router) rolesWithoutCall(r *http.Request) admincalls.Roles {
 }
 
 // callHandler serves one call.
-type callHandler struct{ call admincalls.Call }
+type callHandler struct {
+	call admincalls.Call
+	data admincalls.DataStateAwaiter // may be nil
+}
 
 // ServeHTTP implements http.Handler.
 func (h *callHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -93,6 +98,11 @@ func (h *callHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *callHandler) handle(w http.ResponseWriter, r *http.Request) (any, error) {
+	if h.data != nil {
+		if err := h.data.AwaitDataState(r.Context(), neededState(h.call, r)); err != nil {
+			return nil, err
+		}
+	}
 	if err := checkContentType(r); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // Secrets is implemented by a Node that keeps secrets of the mesh. It must be safe for concurrent use.
@@ -25,12 +26,14 @@ func (s *Server) secretCalls() []admincalls.Call {
 	return admincalls.Group("Endpoint sets and secrets", []admincalls.Call{
 		{
 			Pattern: "GET /v1/secrets", ID: "listSecrets", Since: "0.3.0", Roles: admincalls.Readers,
+			Needs:  datastate.Incomplete,
 			About:  "List the secrets. No call returns the content of a secret.",
 			Result: []api.Secret{},
 			Handle: show(s.node, Secrets.Secrets),
 		},
 		{
 			Pattern: "POST /v1/secrets", ID: "putSecret", Since: "0.3.0", Roles: admincalls.Write | admincalls.Source,
+			Needs:  datastate.Empty,
 			About:  "Create or replace a secret.",
 			Params: admincalls.WaitParams(),
 			Body:   api.SecretRequest{}, Result: api.Secret{},
@@ -44,6 +47,7 @@ func (s *Server) secretCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/secrets/remove", ID: "removeSecret", Since: "0.3.0",
 			Roles:  admincalls.Write | admincalls.Source,
+			Needs:  datastate.Incomplete,
 			About:  "Remove a secret from all nodes.",
 			Params: admincalls.WaitParams(),
 			Body:   api.SecretRequest{}, Result: api.Secret{},

@@ -136,8 +136,9 @@ func New(node Node, routes Routes, tokens Tokens, open bool, metrics prometheus.
 	s.largeFile = make(chan struct{}, 1)
 	s.access.open = open
 	s.SetTokens(tokens)
-	s.router = newRouter(s.calls(metrics))
-	s.handler = harden(requireAuth(&s.access, s.router, log, audit(log, holdBack(node, s.router.served))))
+	data, _ := node.(admincalls.DataStateAwaiter)
+	s.router = newRouter(s.calls(metrics), data)
+	s.handler = harden(requireAuth(&s.access, s.router, log, audit(log, s.router.served)))
 	s.handler = probeWithOptions(s.handler)
 	return s
 }

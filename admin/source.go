@@ -2,10 +2,10 @@ package admin
 
 import (
 	"net/http"
-	"slices"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // checkSource checks the options of a change by a program, which is never a trial.
@@ -40,35 +40,12 @@ func checkSource(r *request, o *api.ApplyOptions) error {
 	return nil
 }
 
-// routesAwaiter is implemented by a Node that can be without the route table of its mesh.
-type routesAwaiter = admincalls.RoutesAwaiter
-
-// holdBack answers some calls with 503 while the node waits for the route table of its mesh. A controller's write would
-// never reach the real mesh, and a list would say that the mesh has nothing. Operators may still write.
-func holdBack(node Node, next http.Handler) http.Handler {
-	awaiter, ok := node.(routesAwaiter)
-	if !ok {
-		return next
+// neededState returns the lowest data state in which the node serves a request. An operator may write to an empty
+// node, but a controller's write would never reach the real mesh.
+func neededState(call admincalls.Call, r *http.Request) datastate.State {
+	isByController := callerOf(r).Role == RoleSource || r.URL.Query().Get("source") != ""
+	if call.Needs == datastate.Empty && isByController {
+		return datastate.Incomplete
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if why := awaiter.AwaitsRoutes(); why != "" && (isWriteOfSource(r) || listsMeshData(r)) {
-			const format = "this node is waiting for the routes of its mesh, so try again or use another node: %s. " +
-				"To start a new mesh, leave the nodes that do not exist yet out of --join"
-			writeError(w, api.NewProblem(http.StatusServiceUnavailable, format, why))
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-func listsMeshData(r *http.Request) bool {
-	lists := []string{"/v1/routes", "/v1/secrets", "/v1/bans", "/v1/endpoint-sets"}
-	return isRead(r) && slices.Contains(lists, r.URL.Path)
-}
-
-func isWriteOfSource(r *http.Request) bool {
-	if isRead(r) || r.URL.Path == "/v1/routes/validate" {
-		return false
-	}
-	return callerOf(r).Role == RoleSource || r.URL.Query().Get("source") != ""
+	return call.Needs
 }

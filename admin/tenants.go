@@ -7,6 +7,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // Tenants is implemented by a Node that stores tenants. It must be safe for concurrent use. A change blocks until it is
@@ -56,6 +57,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 		{
 			Pattern: "GET /v1/tenants", ID: "listTenants", Since: "0.7.0",
 			Roles: admincalls.Readers | admincalls.Tenants,
+			Needs: datastate.Damaged,
 			About: "List the stored tenants, one page at a time.",
 			Params: []admincalls.Param{
 				admincalls.Text("search", "Selects the tenants whose name contains this text, in any case."),
@@ -71,6 +73,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 		{
 			Pattern: "GET /v1/tenants/{name}", ID: "getTenant", Since: "0.7.0",
 			Roles:    admincalls.Readers | admincalls.Tenants,
+			Needs:    datastate.Damaged,
 			About:    "Get a stored tenant with the names of its keys.",
 			Params:   []admincalls.Param{name},
 			Result:   api.Tenant{},
@@ -82,6 +85,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 		{
 			Pattern: "GET /v1/tenants/{name}/usage", ID: "getTenantUsage", Since: "0.7.0",
 			Roles: admincalls.Readers | admincalls.Tenants,
+			Needs: datastate.Damaged,
 			About: "Get what a stored tenant, or a tenant of the route table, has used of its quotas.",
 			Params: []admincalls.Param{
 				name,
@@ -95,6 +99,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/tenants/{name}", ID: "putTenant", Since: "0.7.0",
 			Roles:  admincalls.Write | admincalls.Tenants,
+			Needs:  datastate.Damaged,
 			About:  "Create a stored tenant, or change its plan, priority or billing day.",
 			Params: change,
 			Query:  admincalls.RejectUnknown,
@@ -110,6 +115,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/tenants/{name}/suspend", ID: "suspendTenant", Since: "0.7.0",
 			Roles:    admincalls.Write | admincalls.Tenants,
+			Needs:    datastate.Damaged,
 			About:    "Reject the requests of a stored tenant with 403.",
 			Params:   change,
 			Query:    admincalls.RejectUnknown,
@@ -120,6 +126,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/tenants/{name}/resume", ID: "resumeTenant", Since: "0.7.0",
 			Roles:  admincalls.Write | admincalls.Tenants,
+			Needs:  datastate.Damaged,
 			About:  "End the suspension of a stored tenant.",
 			Params: change,
 			Query:  admincalls.RejectUnknown,
@@ -134,6 +141,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/tenants/{name}/remove", ID: "removeTenant", Since: "0.7.0",
 			Roles:    admincalls.Write | admincalls.Tenants,
+			Needs:    datastate.Damaged,
 			About:    "Remove a stored tenant with all its keys.",
 			Params:   change,
 			Query:    admincalls.RejectUnknown,
@@ -144,6 +152,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/tenants/{name}/keys", ID: "createTenantKey", Since: "0.7.0",
 			Roles:  admincalls.Write | admincalls.Tenants,
+			Needs:  datastate.Damaged,
 			About:  "Create an API key, or add the hash of an existing key. Only this response has the new key.",
 			Params: change,
 			Query:  admincalls.RejectUnknown,
@@ -160,6 +169,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/tenants/{name}/keys/revoke", ID: "revokeTenantKey", Since: "0.7.0",
 			Roles:  admincalls.Write | admincalls.Tenants,
+			Needs:  datastate.Damaged,
 			About:  "Revoke an API key. The call also succeeds if the key is already revoked.",
 			Params: change,
 			Query:  admincalls.RejectUnknown,
@@ -174,6 +184,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 		{
 			Pattern: "GET /v1/tenant-export", ID: "exportTenants", Since: "0.7.0",
 			Roles: admincalls.Write | admincalls.Tenants,
+			Needs: datastate.Damaged,
 			About: "Export the stored tenants and the revocations, one page at a time. It needs the role `write` or " +
 				"`tenants`.",
 			Params: []admincalls.Param{after},
@@ -186,6 +197,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/tenant-import", ID: "importTenants", Since: "0.7.0",
 			Roles: admincalls.Write | admincalls.Tenants,
+			Needs: datastate.Damaged,
 			About: "Create or change up to 1000 tenants, with up to 5000 keys and revocations. The call applies all " +
 				"of them or none.",
 			Params: []admincalls.Param{

@@ -6,6 +6,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // Trials is implemented by Routes that can try a change on a share of the clients. Errors are
@@ -43,6 +44,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 	return admincalls.Group("Canary rollouts", []admincalls.Call{
 		{
 			Pattern: "GET /v1/routes/trial", ID: "listTrials", Since: "0.2.0", Roles: admincalls.Readers,
+			Needs: datastate.Incomplete,
 			About: "Get the running trial and the trials that ended in the last hour. To start a trial, use `POST " +
 				"/v1/routes` with `trial`.",
 			Result: api.Trials{},
@@ -50,6 +52,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/routes/trial/grow", ID: "growTrial", Since: "0.2.0", Roles: admincalls.Write,
+			Needs: datastate.Incomplete,
 			About: "Give the change to more clients. Without a share, the next step begins.",
 			Body:  api.GrowRequest{}, OptionalBody: true, Result: api.Trial{},
 			Statuses: admincalls.Statuses{
@@ -63,6 +66,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/routes/trial/promote", ID: "promoteTrial", Since: "0.2.0", Roles: admincalls.Write,
+			Needs:    datastate.Incomplete,
 			About:    "End the trial and give the change to all clients.",
 			Result:   api.Applied{},
 			Statuses: admincalls.Statuses{404: none},
@@ -72,6 +76,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/routes/trial/stop", ID: "stopTrial", Since: "0.2.0", Roles: admincalls.Write,
+			Needs:    datastate.Incomplete,
 			About:    "End the trial and return all clients to the old route table.",
 			Result:   api.Trial{},
 			Statuses: admincalls.Statuses{404: none},

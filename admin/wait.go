@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/state/confirm"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // awaitRoutes waits until enough nodes serve a version and have saved it.
@@ -27,6 +28,7 @@ func (s *Server) routesWaitCall() admincalls.Call {
 		ID:      "waitForRoutes",
 		Since:   "0.8.0",
 		Roles:   admincalls.Readers,
+		Needs:   datastate.Any,
 		About:   "Wait until nodes serve a version of the route table and have saved it. By default, the call waits for all nodes.",
 		Params:  append(admincalls.WaitParams(), version),
 		Query:   admincalls.Strict,

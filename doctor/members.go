@@ -62,6 +62,7 @@ func (r Survey) members() api.Check {
 		links,
 		r.clocks(),
 		mismatches,
+		r.retiredKeys(),
 		r.otherMeshes(),
 		r.forgottenDrains(),
 		r.staleSettings(),

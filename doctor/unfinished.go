@@ -39,6 +39,9 @@ type Unfinished struct {
 	// OtherMeshes describes the nodes of other meshes that this node has recently refused.
 	OtherMeshes []string `json:"other_meshes,omitempty"`
 
+	// KeyRetired is when other nodes retired the gossip key with which this node still serves. It is usually zero.
+	KeyRetired time.Time `json:"key_retired,omitzero"`
+
 	// InitialKeyring says why a new node could not join with this node's initial keyring. It is usually empty.
 	InitialKeyring string `json:"initial_keyring,omitempty"`
 }
@@ -279,6 +282,23 @@ func (r Survey) unreachedSeeds() (all []api.Finding) {
 		const format = "the seed address %s has never been reached by %s: %s"
 		return fmt.Sprintf(format, s.Seed, joinSome(nodes), s.Reason), showStatus
 	})...)
+}
+
+// retiredKeys reports the nodes that have missed a key rotation while they were running. They keep serving, because they
+// may be the larger side of a partition.
+func (r Survey) retiredKeys() []api.Finding {
+	var retired groups[bool]
+	for _, a := range r.Answers {
+		if at := a.Unfinished.KeyRetired; !at.IsZero() {
+			retired.add(true, a.Node, at)
+		}
+	}
+	return retired.findings("gossip_key_retired", func(_ bool, nodes []string) (what, next string) {
+		const format = "other nodes have retired the gossip key of %s. Their changes and revocations no longer arrive, " +
+			"and a node that restarts with this key does not become ready"
+		return fmt.Sprintf(format, joinSome(nodes)),
+			onNode(nodes[0], reloadFiles) + ", after you copy the keyring file from a node with the new key"
+	})
 }
 
 // otherMeshes reports the nodes that were refused because they belong to another mesh.

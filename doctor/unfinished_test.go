@@ -71,6 +71,11 @@ func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
 			"load", "us-1 cannot decrypt /d/a.locked and other files",
 			"meshgw reload # on us-1, after you add the old key to the end of the keyring file",
 		},
+		"a retired gossip key": {
+			func(r *doctor.Survey) { r.Answers[2].Unfinished.KeyRetired = ago(time.Minute) },
+			"members", "other nodes have retired the gossip key of us-1",
+			"meshgw reload # on us-1, after you copy the keyring file from a node with the new key",
+		},
 		"a damaged file": {
 			func(r *doctor.Survey) { r.Answers[2].Unfinished.Damaged = []string{"/d/a.damaged"} },
 			"load", "has set it aside as /d/a.damaged", "rm /d/a.damaged # on us-1, if no entry is missing",

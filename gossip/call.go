@@ -44,6 +44,7 @@ func newCalls(local *localNode, members *membership) *calls {
 	c.server = stream.Server{
 		Keys:        local.keyring,
 		TLSRequired: local.cfg.TLS.required(),
+		Explain:     local.cfg.RetiredKeys.Explain,
 		Answer:      c.answer,
 		Rejected:    c.rejected,
 	}

@@ -108,7 +108,7 @@ func (j *joiner) describeSelf() wire.IdentityAnswer {
 	if j.cfg.Record == nil {
 		return answer
 	}
-	status := j.cfg.Record.Status()
+	status := j.cfg.Record.StatusForPeers()
 	answer.Status = string(status)
 	if status != meshrecord.Complete {
 		seeds := j.cfg.Seeds

@@ -143,7 +143,7 @@ func (j *joiner) joinSeed(ctx context.Context, seed string) (missing bool, err e
 	addrs = slices.DeleteFunc(addrs, func(addr string) bool {
 		return addr == j.Addr() || j.ownAddrs.Contains(addr) || j.members.aliveName(addr) != ""
 	})
-	missing, err = j.joinAddrs(ctx, addrs, func(string) bool { return true })
+	missing, err = j.joinAddrs(ctx, addrs, func(string) bool { return true }, j.reportFailure)
 	switch {
 	case len(addrs) < all || (!missing && all > 0):
 		j.problems.recordSeed(seed, "")
@@ -183,7 +183,7 @@ func (j *joiner) joinMissing(ctx context.Context) (missing bool, err error) {
 	// A former address of a peer may belong to another mesh now.
 	_, err = j.joinAddrs(ctx, addrs, func(name string) bool {
 		return j.members.knownPeers.contains(name) || j.members.aliveAddr(name) != ""
-	})
+	}, j.reportPeerFailure)
 	return missing || j.address.awaitsReachability(), err
 }
 
@@ -211,6 +211,7 @@ func (j *joiner) joinAddrs(
 	ctx context.Context,
 	addrs []string,
 	welcome func(name string) bool,
+	report func(addr string, err error),
 ) (missing bool, err error) {
 	rand.Shuffle(len(addrs), func(i, k int) { addrs[i], addrs[k] = addrs[k], addrs[i] })
 	var failed atomic.Bool
@@ -227,8 +228,7 @@ func (j *joiner) joinAddrs(
 				failed.Store(true)
 			case err != nil:
 				failed.Store(true)
-				j.warnings.joinFailed(j.log, addr, err)
-				j.problems.recordKeyError(addr, err)
+				report(addr, err)
 			case ok:
 				j.join(ctx, addr, known)
 			}
@@ -237,6 +237,29 @@ func (j *joiner) joinAddrs(
 	}
 	err = group.Wait()
 	return failed.Load(), err
+}
+
+// reportFailure logs that the node at addr could not be joined, and keeps the reason for the doctor.
+func (j *joiner) reportFailure(addr string, err error) {
+	j.warnings.joinFailed(j.log, addr, err)
+	j.problems.recordKeyError(addr, err)
+}
+
+// reportPeerFailure is reportFailure for a known peer. A peer that the mesh has forgotten causes no warning.
+func (j *joiner) reportPeerFailure(addr string, err error) {
+	if j.isForgotten(addr) {
+		j.log.Debug().Err(err).Str("address", addr).Msg("could not reach a forgotten peer; trying again")
+		return
+	}
+	j.reportFailure(addr, err)
+}
+
+// isForgotten reports whether addr is tried only because of peers that have been away for longer than Serf remembers a
+// failed member.
+func (j *joiner) isForgotten(addr string) bool {
+	peers := slices.DeleteFunc(j.members.knownPeers.all(), func(p Peer) bool { return p.Addr != addr })
+	isRemembered := func(p Peer) bool { return time.Since(p.Seen) < j.reconnectTimeout() }
+	return len(peers) > 0 && !slices.ContainsFunc(peers, isRemembered)
 }
 
 // checkJoin reports whether it is safe to join the node at addr. It asks that node who it

@@ -41,7 +41,7 @@ func loadKeyring(file string) (*memberlist.Keyring, error) {
 
 // ReloadKeys reads the keyring file again. It installs new keys, makes the first one
 // primary and removes keys that are no longer in the file. An invalid file changes
-// nothing.
+// nothing, and neither does a file that would make a retired key primary.
 func (m *Mesh) ReloadKeys() error {
 	live := m.keyring()
 	if live == nil {
@@ -50,6 +50,11 @@ func (m *Mesh) ReloadKeys() error {
 	read, err := loadKeyring(m.cfg.KeyringFile)
 	if err != nil {
 		return err
+	}
+	primary := read.GetPrimaryKey()
+	if !bytes.Equal(primary, live.GetPrimaryKey()) && m.cfg.RetiredKeys.IsRetired(primary) {
+		const format = "the mesh has retired the key %s, which comes first in %s: copy the keyring of a running node"
+		return fmt.Errorf(format, Fingerprint(primary), m.cfg.KeyringFile)
 	}
 	return m.keyringFile.read(live, func() error { return setKeys(live, read) })
 }
@@ -65,7 +70,7 @@ func setKeys(live, read *memberlist.Keyring) error {
 		return fmt.Errorf("use key: %w", err)
 	}
 	for _, key := range slices.Clone(live.GetKeys()) {
-		if !slices.ContainsFunc(read.GetKeys(), func(k []byte) bool { return bytes.Equal(k, key) }) {
+		if !containsKey(read.GetKeys(), key) {
 			if err := live.RemoveKey(key); err != nil {
 				return fmt.Errorf("remove key: %w", err)
 			}

@@ -101,6 +101,12 @@ func (k *knownPeers) forgetIfPruned(name string, seenAfter time.Time) {
 	}
 }
 
+func (k *knownPeers) forget(name string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	delete(k.peers, name)
+}
+
 func (k *knownPeers) contains(name string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -50,9 +50,13 @@ func newLocalNode(cfg Config, log zerolog.Logger) (*localNode, error) {
 	if n.network == nil {
 		n.network = Sockets{}
 	}
+	if n.cfg.RetiredKeys == nil {
+		n.cfg.RetiredKeys = noRetiredKeys{}
+	}
 	n.keyUsage.load(cfg.Sealed)
 	n.keyringFile.replace = n.cfg.replaceKeyring
 	n.keyringFile.log = log
+	n.keyringFile.retired = n.cfg.RetiredKeys
 	return n, nil
 }
 

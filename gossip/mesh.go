@@ -36,6 +36,8 @@ type Config struct {
 	KeyringFile string
 	// ReplaceFile writes KeyringFile. If it is nil, os.WriteFile is used.
 	ReplaceFile func(path string, content []byte) error
+	// RetiredKeys learns of the changes of the keyring, and explains and judges the rejections of keys. It may be nil.
+	RetiredKeys RetiredKeys
 
 	// Record says which mesh this node belongs to, and whether it has that mesh's data. If it is nil, the node merges
 	// with any mesh that has its gossip key.
@@ -204,6 +206,7 @@ func (m *Mesh) Listen() error {
 			return err
 		}
 		m.keys.Store(keys)
+		m.keyringFile.loaded(keys)
 	}
 	s, err := openSockets(m.network, m.cfg.Bind, m.cfg.RPC)
 	if err != nil {
@@ -251,12 +254,13 @@ func (m *Mesh) MarkLeft(member string) error {
 }
 
 // Forget makes all nodes remove a member that has failed or left from their member lists, as
-// serf force-leave -prune does. It waits a few seconds at most for the news to be sent.
+// serf force-leave -prune does. It also deletes the member from Peers. It waits a few seconds at most for the news to be sent.
 func (m *Mesh) Forget(member string) error {
 	s := m.members.serf.Load()
 	if s == nil {
 		return errors.New("gossip is not running")
 	}
+	m.members.knownPeers.forget(member) // Serf has no event for a peer of an earlier run that it does not list
 	return s.serf().RemoveFailedNodePrune(member)
 }
 

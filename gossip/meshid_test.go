@@ -13,9 +13,9 @@ import (
 // forgetfulDir is a data directory that keeps nothing.
 type forgetfulDir struct{}
 
-func (forgetfulDir) Read(string) ([]byte, error) { return nil, nil }
-func (forgetfulDir) Write(string, []byte) error  { return nil }
-func (forgetfulDir) SetAside(string, error)      {}
+func (forgetfulDir) Read(string) ([]byte, error)       { return nil, nil }
+func (forgetfulDir) Write(string, []byte) error        { return nil }
+func (forgetfulDir) SetAsideUnrecovered(string, error) {}
 
 // startIn starts a node of the established mesh with an ID. The node has an entry under its own name.
 func (l *lab) startIn(id meshrecord.ID, name, ip string, seeds ...string) *labNode {

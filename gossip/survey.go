@@ -159,8 +159,12 @@ func (s *survey) results() (all []meshrecord.Peer) {
 	return all
 }
 
-// isSilent reports whether a call has failed because no connection was made.
+// isSilent reports whether a call has failed because no connection was made, or with a rejection that says nothing about
+// this node.
 func isSilent(err error) bool {
+	if _, ok := errors.AsType[irrelevantKeyError](err); ok {
+		return true
+	}
 	dial, ok := errors.AsType[*net.OpError](err)
 	return ok && dial.Op == "dial"
 }

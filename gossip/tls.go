@@ -87,7 +87,7 @@ func (n *localNode) dialStream(ctx context.Context, addr string, secure *tls.Con
 	}
 	s, err := stream.Open(ctx, n.stats.traffic.Count(c), n.keyring(), secure)
 	if err != nil {
-		return nil, err
+		return nil, n.judgeRejection(err)
 	}
 	s.Guard = callGuard{n.cfg.Record}
 	return s, nil

@@ -72,7 +72,7 @@ func secureCall(t *testing.T, dialer, listener *StreamTLS, name string) (dialed,
 			return
 		}
 		defer c.Close()
-		local := &localNode{cfg: Config{TLS: listener}}
+		local := &localNode{cfg: Config{TLS: listener, RetiredKeys: noRetiredKeys{}}}
 		local.keys.Store(keyring(t, "a"))
 		callee := newCalls(local, nil)
 		callee.server.Answer = func(_ *stream.Stream, _ string, word []byte) ([]byte, error) { return word, nil }

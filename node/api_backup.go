@@ -8,6 +8,7 @@ import (
 	"github.com/meshgw/meshgw/internal/backup"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/internal/state/states"
+	"github.com/meshgw/meshgw/routetable/replica"
 )
 
 // backupFeature returns the admin call that saves a backup. It uses the other parts of g only after it has been opened.
@@ -16,8 +17,9 @@ func backupFeature(g *gateway) filter.Feature {
 		States:     g.states,
 		Keys:       g.mesh,
 		Describe:   g.describeBackup,
-		AwaitStart: g.tenants.File.AwaitStart,
-		Unreadable: func() []string { return append(g.self.Dir.Damaged(), g.states.Locked()...) },
+		Load:       LoadSnapshot,
+		Unreadable: func() []string { return append(g.self.Dir.UnrecoveredFiles(), g.states.Locked()...) },
+		Last:       g.lastBackup,
 	}
 	return filter.Feature{Name: "backup", Calls: source.Calls()}
 }
@@ -30,7 +32,7 @@ func (g *gateway) describeBackup() backup.Header {
 		Node:    g.self.Config.Node.Name,
 		Mesh:    g.record.ID().String(),
 	}
-	if names := g.unreachablePeers(); len(names) > 0 {
+	if names := g.members.Unreachable(); len(names) > 0 {
 		const format = "%s cannot reach %s, so the backup may lack changes that were made there"
 		header.Warnings = append(header.Warnings, fmt.Sprintf(format, header.Node, strings.Join(names, ", ")))
 	}
@@ -47,22 +49,9 @@ func (g *gateway) describeBackup() backup.Header {
 	return header
 }
 
-// unreachablePeers returns the peers of this run and earlier runs that are not alive and have not left.
-func (g *gateway) unreachablePeers() (names []string) {
-	isReachable := map[string]bool{}
-	for _, m := range g.mesh.Members() {
-		isReachable[m.Name] = m.Status != api.MemberFailed
+// snapshotRoutes returns the Row.Snapshot of a route table, which includes its history.
+func snapshotRoutes(store *replica.Store) func() states.Snapshot {
+	return func() states.Snapshot {
+		return states.Snapshot{File: backup.RoutesFile, Data: store.Snapshot(), Count: new(len(store.Table().Rules()))}
 	}
-	for _, peer := range g.mesh.Peers() {
-		if peer.Left.IsZero() && !isReachable[peer.Name] {
-			names = append(names, peer.Name)
-		}
-	}
-	return names
-}
-
-// snapshotRoutes returns the route table with its history.
-func (g *gateway) snapshotRoutes() states.Snapshot {
-	store := g.routes.Store()
-	return states.Snapshot{File: backup.RoutesFile, Data: store.Snapshot(), Count: new(len(store.Table().Rules()))}
 }

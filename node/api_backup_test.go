@@ -63,7 +63,7 @@ func parseBackup(t *testing.T, file []byte, err error) *backup.Backup {
 // restoredConfig restores a backup, and returns the settings of a node that starts with it.
 func restoredConfig(t *testing.T, cfg config.Config, b *backup.Backup, keyring string) config.Config {
 	t.Helper()
-	restored, err := b.Restore(backup.Target{Dir: cfg.DataDir, Keyring: keyring})
+	restored, err := b.Restore(backup.Target{Dir: cfg.DataDir, Keyring: keyring, Load: LoadSnapshot})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func restoredConfig(t *testing.T, cfg config.Config, b *backup.Backup, keyring s
 	return cfg
 }
 
-func TestABackupRestoresEverySavedStateExceptTheKeysOfNodes(t *testing.T) {
+func TestABackupRestoresEverySavedStateExceptTheKeysOfNodesAndTheRetiredKeys(t *testing.T) {
 	t.Parallel()
 	old := configWithACME(t)
 	foundMesh(t, &old)
@@ -104,7 +104,7 @@ func TestABackupRestoresEverySavedStateExceptTheKeysOfNodes(t *testing.T) {
 		for _, row := range n.States().Replicated() {
 			isInBackup := slices.ContainsFunc(b.States, func(s backup.State) bool { return s.Name == row.Name })
 			isSaved := row.File != nil || row.Name == routesState
-			if isInBackup != (isSaved && row.Name != "node-keys") {
+			if isInBackup != (isSaved && row.Name != "node-keys" && row.Name != "retired-keys") {
 				t.Errorf("the state %s is saved: %t, and in the backup: %t", row.Name, isSaved, isInBackup)
 			}
 		}
@@ -155,26 +155,81 @@ func TestANodeWithADamagedFileSavesNoBackupUntilTheFileIsRemoved(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(cfg.DataDir, "bans.snapshot"), []byte("\xff\xff"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	peer := testNodeConfig(t, "127.0.0.1")
-	peer.Node.Name = "b"
 	whileRunning(t, cfg, func(n *Node) {
-		if _, err := downloadBackup(t, n); err == nil || !strings.Contains(err.Error(), "bans.snapshot.damaged") {
+		if _, err := downloadBackup(t, n); err == nil || !strings.Contains(err.Error(), "bans.snapshot.unrecovered.damaged") {
 			t.Errorf("got %v", err)
 		}
-		peer.Gossip.Join = []string{n.addresses.All().Gossip}
-		whileRunning(t, peer, func(*Node) {
-			poll.Within(t, time.Minute, "the bans are compared with those of the empty peer", func() error {
-				if !isClosed(n.mesh.Synced(bansState)) {
-					return errors.New("they are not")
-				}
-				return nil
-			})
-			if _, err := downloadBackup(t, n); err == nil || !strings.Contains(err.Error(), "bans.snapshot.damaged") {
-				t.Errorf("with an empty peer: got %v", err)
-			}
-		})
-		n.self.Dir.Remove("bans.snapshot.damaged")
+		n.self.Dir.Remove("bans.snapshot.unrecovered.damaged")
 		awaitBody(t, n.addresses.All().Admin+"/v1/backup", "meshgw backup 1\n")
+	})
+}
+
+func TestADamagedFileThatIsNotReplicatedIsOnlySetAside(t *testing.T) {
+	t.Parallel()
+	cfg := testNodeConfig(t, "127.0.0.1")
+	writeGarbage(t, cfg.DataDir, "node-limits.snapshot")
+	whileRunning(t, cfg, func(n *Node) {
+		if _, err := downloadBackup(t, n); err != nil || !n.self.Dir.Exists("node-limits.snapshot.damaged") {
+			t.Errorf("got %v and the files %q", err, n.self.Dir.Damaged())
+		}
+	})
+}
+
+func TestAStateThatNoNodeCanLoadIsNeitherSavedNorRestored(t *testing.T) {
+	t.Parallel()
+	table := states.NewTable(false)
+	garbage := func() states.Snapshot { return states.Snapshot{File: "tenants.snapshot", Data: []byte("\xff\xff")} }
+	if err := table.Add(states.Row{Name: tenantsState, Backup: states.BackedUp, Snapshot: garbage}); err != nil {
+		t.Fatal(err)
+	}
+	source := &backup.Source{
+		States:     table,
+		Keys:       noGossipKey{},
+		Describe:   func() backup.Header { return backup.Header{} },
+		Unreadable: func() []string { return nil },
+		Load:       LoadSnapshot,
+	}
+	if _, err := source.Save(); err == nil || !strings.Contains(err.Error(), "state tenants") {
+		t.Errorf("save: got %v", err)
+	}
+
+	source.Load = func(string, []byte) error { return nil } // as in release 0.8.0
+	file, err := source.Save()
+	dir := filepath.Join(t.TempDir(), "data")
+	_, err = parseBackup(t, file, err).Restore(backup.Target{Dir: dir, Load: LoadSnapshot})
+	if err == nil || !strings.Contains(err.Error(), "state tenants") {
+		t.Errorf("restore: got %v", err)
+	}
+	if _, err := os.Stat(dir); err == nil {
+		t.Error("the restore has created the directory")
+	}
+}
+
+type noGossipKey struct{}
+
+func (noGossipKey) PrimaryKey() string      { return "" }
+func (noGossipKey) Seal(data []byte) []byte { return data }
+
+func TestTheTimeOfTheLastBackupOutlastsARestart(t *testing.T) {
+	t.Parallel()
+	const metric = "\nmeshgw_last_backup_timestamp_seconds "
+	cfg := testNodeConfig(t, "127.0.0.1")
+	whileRunning(t, cfg, func(n *Node) {
+		awaitBody(t, n.addresses.All().Admin+"/metrics", metric+"0\n")
+		if _, err := downloadBackup(t, n); err != nil {
+			t.Fatal(err)
+		}
+		poll.Within(t, time.Minute, "the time is saved", func() error {
+			_, err := os.Stat(filepath.Join(cfg.DataDir, "last-backup.json"))
+			return err
+		})
+	})
+	whileRunning(t, cfg, func(n *Node) {
+		_, rest, _ := strings.Cut(askNode(t, n.addresses.All().Admin+"/metrics", ""), metric)
+		var seconds float64
+		if _, err := fmt.Sscan(rest, &seconds); err != nil || time.Since(time.Unix(int64(seconds), 0)).Abs() > time.Hour {
+			t.Errorf("got %v and %v", seconds, err)
+		}
 	})
 }
 

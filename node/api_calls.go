@@ -1,11 +1,13 @@
 package node
 
 import (
+	"context"
 	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/admin"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // AdminCalls returns the table of admin calls, given the rows of package admin. It is for admin.New, which finds it by
@@ -20,6 +22,12 @@ func (n *Node) AdminCalls(ofAdmin []admincalls.Call) []admincalls.Call {
 		all = append(all, f.Calls...)
 	}
 	return all
+}
+
+// AwaitDataState is for admin.New, whose router calls it before each admin call. It waits a few seconds at most for the
+// node to reach a data state, and otherwise returns an *api.Problem.
+func (n *Node) AwaitDataState(ctx context.Context, needed datastate.State) error {
+	return n.startup.AwaitDataState(ctx, needed)
 }
 
 // FeatureAPI implements admin.Features.

@@ -46,6 +46,9 @@ func (n *Node) unfinished() doctor.Unfinished {
 	}
 	u.InitialKeyring = n.initialKeyringProblem()
 	u.OtherMeshes = n.record.Refusals()
+	if !n.startup.IsOutdated() { // an outdated node is reported as not ready
+		u.KeyRetired = n.retiredKeys.PrimaryRetiredAt().UTC()
+	}
 	u.AwaitsRoutes, u.NotReady = n.startup.Overdue()
 	// The path is absolute, because it appears in a command that is typed in another directory.
 	dir, _ := filepath.Abs(n.self.Config.DataDir)

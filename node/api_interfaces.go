@@ -38,7 +38,7 @@ var (
 	_ admincalls.CertificateKeeper    = (*Node)(nil)
 	_ admincalls.Contributor          = (*Node)(nil)
 	_ admincalls.EndpointSetRenewer   = (*Node)(nil)
-	_ admincalls.RoutesAwaiter        = (*Node)(nil)
+	_ admincalls.DataStateAwaiter     = (*Node)(nil)
 
 	_ admincalls.Confirmer  = adminRoutes{}
 	_ admin.RouteChecker    = adminRoutes{}

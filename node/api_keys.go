@@ -40,6 +40,7 @@ type gossipKeys struct {
 	store   *datadir.Dir
 	events  zerolog.Logger
 	work    *unfinishedWork
+	unheard func() []string // returns the peers of an earlier run that Serf does not list
 }
 
 // list implements Node.GossipKeys.
@@ -58,6 +59,7 @@ func (g *gossipKeys) list(ctx context.Context) (api.GossipKeys, error) {
 			all.Failed = append(all.Failed, p.Name)
 		}
 	}
+	all.Failed = append(all.Failed, g.unheard()...) // the first node after a power cut must not rotate alone
 	answers, unanswered := calls.Decode[[]gossip.HeldKey](g.call(ctx, keysService, nil))
 	all.Unanswered = slices.DeleteFunc(unanswered, func(u api.Unanswered) bool {
 		return slices.Contains(all.Failed, u.Node)
@@ -213,7 +215,7 @@ func checkAllReachable(keys api.GossipKeys) error {
 	}
 	return api.NewProblem(
 		http.StatusConflict,
-		"keys cannot be changed while nodes are unreachable, because they could not rejoin: %s. Wait for them; a stopped node counts as unreachable for a minute. To remove a node that failed and will not come back, run the command that `meshgw doctor` prints",
+		"keys cannot be changed while nodes are unreachable, because they could not rejoin: %s. Wait for them; a stopped node counts as unreachable for a minute. To remove a node that failed and will not come back, run 'meshgw remove NODE'",
 		strings.Join(away, ", "),
 	)
 }

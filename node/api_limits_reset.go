@@ -19,9 +19,6 @@ import (
 
 // ResetLimit gives one client its whole quota of a rate or a cost again, on all nodes. Errors are *api.Problem.
 func (n *Node) ResetLimit(ctx context.Context, r api.LimitResetRequest, by string) (api.LimitReset, error) {
-	if err := n.limitState.File().AwaitStart(); err != nil { // keys are hashed with the secret of the mesh
-		return api.LimitReset{}, saved.Problem("limit "+r.Limit, err)
-	}
 	tenant := n.findTenant(r.Subject["tenant"])
 	if name := r.Subject["tenant"]; name != "" && tenant == nil {
 		return api.LimitReset{}, api.NewProblem(http.StatusNotFound, "there is no tenant %q", name)

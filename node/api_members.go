@@ -59,6 +59,8 @@ func (n *Node) RemoveMember(name string) (api.Member, error) {
 			name,
 		)
 	}
+	isUnheard := slices.Contains(n.members.UnheardPeers(), name)
+	defer n.peers.PeersChanged()
 	if err := n.mesh.Forget(name); err != nil {
 		return api.Member{}, api.NewProblem(
 			http.StatusServiceUnavailable,
@@ -68,7 +70,7 @@ func (n *Node) RemoveMember(name string) (api.Member, error) {
 		)
 	}
 	// No event of Serf deletes the report of a peer that this node has not heard from.
-	if report := n.members.Roster.Find(name); report != nil && slices.Contains(n.members.UnheardPeers(), name) {
+	if report := n.members.Roster.Find(name); report != nil && isUnheard {
 		n.members.Roster.Delete(report.ID)
 	}
 	return member, nil

@@ -45,10 +45,13 @@ func (n *Node) Status() api.Status {
 	s.Node.DrainKept = n.rotation.IsKept()
 	s.Node.StartedAt = n.self.Started
 	s.MeshID = n.record.ID().String()
-	s.Incomplete = n.record.IsIncomplete()
+	s.Incomplete = n.record.IsIncomplete() || n.startup.IsOutdated()
 	s.Problems = append(n.joinProblems(), n.record.Refusals()...)
 	if why := n.routes.SaveError(); why != "" {
 		s.Problems = append(s.Problems, "the newest routes are served, but not saved: "+why)
+	}
+	if why := n.startup.WhyDamaged(); why != "" && !s.Incomplete {
+		s.Problems = append(s.Problems, why)
 	}
 	s.Problems = append(s.Problems, n.features.problems()...)
 	for _, v := range n.members.All() {

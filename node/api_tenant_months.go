@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/node/internal/usage"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -19,6 +20,7 @@ func (n *Node) billingCalls() []admincalls.Call {
 		{
 			Pattern: "GET /v1/tenant-usage", ID: "listTenantUsage", Since: "0.8.0",
 			Roles: admincalls.Readers | admincalls.Tenants,
+			Needs: datastate.Damaged,
 			About: "List what all tenants have used of their monthly quotas, one page at a time.",
 			Params: []admincalls.Param{
 				admincalls.Text("month", "Selects the periods whose last day is in this month, such as `2027-01`. "+
@@ -35,6 +37,7 @@ func (n *Node) billingCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/tenants/{name}/usage/reset", ID: "resetTenantQuota", Since: "0.8.0",
 			Roles: admincalls.Write | admincalls.Tenants,
+			Needs: datastate.Damaged,
 			About: "Give a tenant its whole quota of one limit again, on all nodes. " +
 				"The limit must count by tenant alone.",
 			Params: []admincalls.Param{admincalls.Path("name", "The name of the tenant.")},
@@ -76,17 +79,11 @@ func (n *Node) TenantUsageIn(name, month string) (api.TenantUsage, error) {
 }
 
 func (n *Node) usageReport(month string) (*usage.Report, error) {
-	if err := n.awaitUsage(); err != nil {
-		return nil, err
-	}
 	return usage.Open(n.limiter, n.routes.Table(), month)
 }
 
 // resetTenantQuota is ResetLimit for the role tenants, which must not reset a count that others share.
 func (n *Node) resetTenantQuota(ctx context.Context, name, limit, by string) (api.LimitReset, error) {
-	if err := n.awaitUsage(); err != nil {
-		return api.LimitReset{}, err
-	}
 	if limit == dataplane.TenantLimit(name) {
 		return n.ResetLimit(ctx, api.LimitResetRequest{Limit: limit}, by)
 	}

@@ -45,22 +45,11 @@ func (n *Node) serveTenantUsage(name []byte) ([]byte, error) {
 
 // knownTenantUsage returns a tenant's usage without asking other nodes.
 func (n *Node) knownTenantUsage(name string) (limits.TenantUsage, error) {
-	if err := n.awaitUsage(); err != nil {
-		return limits.TenantUsage{}, err
-	}
 	tenant := n.findTenant(name)
 	if tenant == nil {
 		return limits.TenantUsage{}, unknownTenant(name)
 	}
 	return n.limiter.TenantUsage(n.routes.Table(), tenant), nil
-}
-
-// awaitUsage waits until the node has the counts of the mesh, and the secret that their keys are hashed with.
-func (n *Node) awaitUsage() error {
-	if err := n.limitState.File().AwaitStart(); err != nil {
-		return api.NewProblem(http.StatusServiceUnavailable, "the usage is not known yet: %v", err)
-	}
-	return nil
 }
 
 func unknownTenant(name string) error {

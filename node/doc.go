@@ -11,7 +11,8 @@
 //   - local_: the settings, log, clock and machine of this process.
 //   - observability_: metrics, recent requests and traces.
 //
-// The replicated states are listed in states.go, and the optional features in features.go.
+// The replicated states are listed in states.go, and their empty replicas in states_empty.go. The optional features
+// are in features.go.
 //
 // The work itself is done in the subpackages, which do not know Node. These decide how a node starts and stops:
 //

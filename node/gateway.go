@@ -5,8 +5,10 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/backup"
 	"github.com/meshgw/meshgw/internal/enroll"
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
+	"github.com/meshgw/meshgw/internal/state/retiredkeys"
 	"github.com/meshgw/meshgw/internal/state/rotating"
 	"github.com/meshgw/meshgw/internal/state/states"
 	"github.com/meshgw/meshgw/node/bans"
@@ -57,12 +59,14 @@ type gateway struct {
 	secrets     *secrets.Secrets
 	tenants     *tenants.Store
 	tickets     *rotating.Keys // the keys of TLS session tickets
+	retiredKeys *retiredkeys.List
 	credentials *credentials.Store
 	meshTLS     *credentials.MeshTLS
 	enrollment  *enroll.Node // nil unless the mesh certificate is automatic
 	automatic   *automaticTLS
 	needs       *requirements
 	features    features
+	lastBackup  *backup.LastSave
 
 	ports          *listeners.FromSettings
 	tableListeners *listeners.FromTable

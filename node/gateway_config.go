@@ -44,6 +44,7 @@ func (g *gateway) gossipConfig(
 		Profile:          gossip.Profile(c.Profile),
 		KeyringFile:      c.KeyringFile,
 		ReplaceFile:      datadir.ReplaceAnywhere,
+		RetiredKeys:      g.retiredKeys,
 		Sealed:           encrypted,
 		ReconnectTimeout: c.ForgetFailedAfter,
 		TLS:              secure,

@@ -8,8 +8,10 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/backup"
 	"github.com/meshgw/meshgw/internal/enroll"
 	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/state/retiredkeys"
 	"github.com/meshgw/meshgw/internal/state/rotating"
 	"github.com/meshgw/meshgw/internal/state/states"
 	"github.com/meshgw/meshgw/node/bans"
@@ -79,10 +81,7 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 	if err := g.openPorts(fetcher); err != nil {
 		return err
 	}
-	damagedFile := g.self.Dir.Unrecovered()
-	if damagedFile != "" {
-		g.record.MarkDamaged()
-	}
+	damage := startup.FindDamage(g.self.Dir, g.self.Config.DataDir, g.states, g.record)
 	g.noteIfAlone()
 	if err := g.routes.ApplyFile(); err != nil {
 		return err
@@ -90,16 +89,20 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 
 	g.createDataPlane()
 	g.startup = startup.New(startup.Config{
-		Self:          &g.self.Node,
-		Routes:        g.routes,
-		Fetcher:       fetcher,
-		DamagedFile:   damagedFile,
-		ExpectedTable: g.members.ExpectedTable,
-		AwaitPeers:    g.awaitPeers,
-		UseStates:     g.useStates,
-		SaveStates:    g.saveFetchedStates,
-		UseCounts:     g.useCounts,
+		Self:            &g.self.Node,
+		Routes:          g.routes,
+		Fetcher:         fetcher,
+		Damage:          damage,
+		RetiredKeys:     g.retiredKeys,
+		OutdatedChanged: g.report.Publish,
+		ExpectedTable:   g.members.ExpectedTable,
+		AwaitPeers:      g.awaitPeers,
+		UseStates:       g.useStates,
+		SaveStates:      g.saveStates,
+		UseCounts:       g.useCounts,
 	})
+	g.record.DistrustWhile(g.startup.MisleadsPeers)
+	g.report.HoldBackWhile(g.startup.IsOutdated)
 	g.availability = availability.New(availability.Config{
 		Self:         &g.self.Node,
 		Routes:       g.routes,
@@ -122,8 +125,6 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 func (g *gateway) loadStates() (err error) {
 	self := g.self
 	cfg := &g.self.Config
-	// A damaged file may have had a suspension or a revocation, so the other files could admit an invalid key.
-	self.Dir.RequireRecovery(tenantsState)
 	g.tenants = newTenants(g)
 	g.routes, err = table.Open(table.Config{
 		Node:        cfg.Node.Name,
@@ -158,6 +159,12 @@ func (g *gateway) loadStates() (err error) {
 		Lifetime: listeners.TicketLifetime,
 		Now:      self.Now,
 		Push:     g.states.Push,
+	})
+	g.retiredKeys = retiredkeys.New(retiredkeys.Config{
+		Started: self.Started,
+		Now:     self.Now,
+		Record:  g.record,
+		Push:    g.states.Push,
 	})
 	g.health = health.New(self.Identity.ID, self.Identity.Incarnation, cfg.Node.Region)
 	g.rotation = availability.NewRotation()
@@ -227,6 +234,7 @@ func (g *gateway) createParts() (err error) {
 		},
 	})
 	g.features.create(g)
+	g.lastBackup = backup.OpenLastSave(self.Dir, self.Now, self.Log)
 	g.features.all = append(g.features.all, backupFeature(g))
 	return nil
 }
@@ -278,7 +286,7 @@ func (g *gateway) openPorts(fetcher *startup.Fetcher) (err error) {
 func (g *gateway) createDataPlane() {
 	current := g.routes.Table()
 	cfg := g.planeConfig()
-	cfg.IsIncomplete = g.record.IsIncomplete
+	cfg.IsIncomplete = func() bool { return !g.startup.DataState().HasTenants() }
 	cfg.IsStarting = func() bool { return g.report.Phase() == roster.Starting }
 	g.plane = dataplane.New(cfg, g.self.Log, g.observability.registry)
 	if g.ports.HTTP3 != nil {

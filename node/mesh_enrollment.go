@@ -16,6 +16,7 @@ func (g *gateway) connectEnrollment(enrollment *enroll.Node) {
 		Dir:          g.self.Dir,
 		Reseal:       g.states.Reseal,
 		Exposed:      g.sharedSecrets,
+		RetireKey:    g.retiredKeys.Retire,
 		RecheckLinks: g.plane.RecheckClientCertificates,
 	})
 	if g.self.Config.MeshTLS.Auto {

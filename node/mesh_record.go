@@ -19,7 +19,6 @@ func (g *gateway) openRecord() (err error) {
 	dir := g.self.Dir
 	tenantFiles, _ := dir.List("tenants") // the tenants report an error when they are loaded
 	hasData := g.routes.HasTable() || len(tenantFiles) > 0 || dir.Exists("secrets.snapshot")
-	dir.RequireRecovery(meshrecord.File) // a damaged record may have said that the node is incomplete
 	if g.record, err = meshrecord.Open(dir, hasData, g.self.Log); err != nil {
 		return err
 	}
@@ -79,13 +78,8 @@ func (g *gateway) newFetcher() *startup.Fetcher {
 	})
 }
 
-// saveFetchedStates writes the route table and the other states to disk, once the node has all data of its mesh.
-func (g *gateway) saveFetchedStates() error {
-	if err := errors.Join(g.routes.Flush(), g.states.Save()); err != nil {
-		return err
-	}
-	return g.self.Dir.MarkRecovered()
-}
+// saveStates writes the route table and the other states to disk.
+func (g *gateway) saveStates() error { return errors.Join(g.routes.Flush(), g.states.Save()) }
 
 // useCounts returns when the limiter applies the usage that a new node has fetched.
 func (g *gateway) useCounts(ctx context.Context) {

@@ -104,6 +104,7 @@ func (n *Node) createAPIParts() {
 		store:   n.self.Dir,
 		events:  n.self.Log,
 		work:    &n.unfinishedWork,
+		unheard: n.members.UnheardPeers,
 	}
 	n.adminBans = n.bans
 	n.adminEndpointSets = n.sets

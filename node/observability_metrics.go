@@ -11,6 +11,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/doctor"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/node/drift"
 	"github.com/meshgw/meshgw/quota"
 )
@@ -36,6 +37,12 @@ func descriptions() map[string]*prometheus.Desc {
 		"peer",
 	)
 	add("isolated", "1 while this node reaches less than half of the mesh.")
+	add(
+		"data_state",
+		"1 for the current data state of this node, and 0 for the others: outdated, empty, incomplete, damaged or complete.",
+		"state",
+	)
+	add("last_backup_timestamp_seconds", "When this node last made a backup, as Unix time; 0 if it has never made one.")
 	add("drained_seconds", "How long this node has been drained; 0 if it is not.")
 	add(
 		"region_unreachable",
@@ -185,6 +192,8 @@ func (n collector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(d[name], kind, value, labels...)
 	}
 	set("build_info", 1, n.self.Build, runtime.Version())
+	n.collectDataState(set)
+	set("last_backup_timestamp_seconds", float64(n.lastBackup.Unix()))
 	n.collectMembers(set)
 	table := n.routes.Table()
 	set("routes_version", float64(table.Version()))
@@ -216,6 +225,17 @@ func (n collector) meshID() string {
 
 // setter reports a value. The names of counters end in _total, all others are gauges.
 type setter func(name string, value float64, labels ...string)
+
+func (n collector) collectDataState(set setter) {
+	current := n.startup.DataState()
+	for _, state := range datastate.All() {
+		value := 0.0
+		if state == current {
+			value = 1
+		}
+		set("data_state", value, state.String())
+	}
+}
 
 func (n collector) collectMembers(set setter) {
 	count := map[[2]string]int{}

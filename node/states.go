@@ -44,7 +44,7 @@ func (g *gateway) stateRows() []states.Row {
 			State:       g.routes.Store(),
 			BeforeReady: true,
 			Backup:      states.BackedUp,
-			Snapshot:    g.snapshotRoutes,
+			Snapshot:    snapshotRoutes(g.routes.Store().Store),
 		},
 
 		// Without the secret in this state, a new node would count each client under another key than the mesh does.
@@ -71,11 +71,13 @@ func (g *gateway) stateRows() []states.Row {
 			Name:        tenantsState,
 			State:       g.tenants,
 			File:        g.tenants.File,
+			Guards:      true, // a damaged file may have had a suspension or a revocation
 			BeforeReady: true,
 			Backup:      states.BackedUp,
 			Snapshot:    g.tenants.BackupSnapshot,
 		},
 		g.tickets.Row(),
+		g.retiredKeys.Row(),
 	}
 	if c := g.automatic.certificates; c != nil {
 		rows = append(rows, states.Row{

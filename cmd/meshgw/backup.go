@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/backup"
 	"github.com/meshgw/meshgw/internal/cli"
+	"github.com/meshgw/meshgw/node"
 )
 
 func backupCommand() *cobra.Command {
@@ -66,8 +67,8 @@ func backupInspectCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "inspect FILE",
 		Short: "Check a backup, and show what it holds and which key it needs",
-		Long: `inspect needs neither a node nor a key. It exits with 1 if the backup is cut off or damaged.
-Use - for standard input.`,
+		Long: `inspect needs neither a node nor a key. It verifies only the checksum, and exits with 1 if the
+backup is cut off or damaged. Use - for standard input.`,
 		Example: "  meshgw backup inspect mesh.backup",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -84,6 +85,7 @@ Use - for standard input.`,
 
 func printBackup(w io.Writer, h backup.Header) error {
 	printf(w, "The backup is whole.\n")
+	printf(w, "Only its checksum was verified. 'meshgw backup restore' also checks that a node can load it.\n")
 	printf(w, "Saved:      %s at %s, by meshgw %s\n", h.Created.Format(time.RFC3339), h.Node, h.Version)
 	printf(w, "Mesh:       %s\n", cmp.Or(h.Mesh, "no ID yet"))
 	printf(w, "Gossip key: %s\n\n", cmp.Or(h.Key, "none"))
@@ -111,7 +113,8 @@ func backupRestoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE --data-dir DIR",
 		Short: "Create the first node of a new mesh from a backup",
-		Long: `restore writes the backup and the keyring into an empty data directory. Use - for standard input.
+		Long: `restore writes the backup and the keyring into an empty data directory. It first checks that a
+node can load every state. Use - for standard input.
 
 The node that starts with this directory founds a new mesh, which has a new ID and refuses
 the nodes of the old mesh. Run 'meshgw init' or install your own mesh certificates before
@@ -119,7 +122,7 @@ you start it. Then rotate the gossip key, and add the other nodes.`,
 		Example: "  sudo meshgw backup restore mesh.backup --data-dir /var/lib/meshgw --keyring keyring.json",
 		Args:    cobra.ExactArgs(1),
 	}
-	var to backup.Target
+	to := backup.Target{Load: node.LoadSnapshot}
 	cmd.Flags().
 		StringVar(&to.Dir, "data-dir", "", "the new node's data directory, `DIR`, which must be empty or missing")
 	cmd.Flags().StringVar(&to.Keyring, "keyring", "",

@@ -508,3 +508,38 @@ tests:
             exp_annotations:
               summary: "100% of the requests of route shop have failed for a minute."
               next: "meshgw doctor shows the errors, each with an example for meshgw trace"
+
+  - interval: 1m
+    input_series:
+      - {series: 'meshgw_data_state{instance="a", state="complete"}', values: '0x20'}
+      - {series: 'meshgw_data_state{instance="a", state="damaged"}', values: '1x20'}
+      - {series: 'meshgw_data_state{instance="b", state="complete"}', values: '1x20'}
+      - {series: 'meshgw_data_state{instance="b", state="damaged"}', values: '0x20'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: MeshgwDataNotComplete}
+      - eval_time: 11m
+        alertname: MeshgwDataNotComplete
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, state: complete}
+            exp_annotations:
+              summary: "The data of node a is outdated, empty, incomplete or damaged."
+              next: "run meshgw status on this node: it shows the reason"
+
+  # One node of the first mesh keeps making backups. The second mesh has made one backup, at the start.
+  - interval: 4m
+    input_series:
+      - {series: 'meshgw_last_backup_timestamp_seconds{instance="a"}', values: '0+240x400'}
+      - {series: 'meshgw_last_backup_timestamp_seconds{instance="b"}', values: '0x400'}
+      - {series: 'meshgw_last_backup_timestamp_seconds{instance="c"}', values: '1x400'}
+      - {series: 'meshgw_routes_info{instance="a", mesh="first"}', values: '1x400'}
+      - {series: 'meshgw_routes_info{instance="b", mesh="first"}', values: '1x400'}
+      - {series: 'meshgw_routes_info{instance="c", mesh="second"}', values: '1x400'}
+    alert_rule_test:
+      - {eval_time: 24h30m, alertname: MeshgwBackupOld}
+      - eval_time: 25h10m
+        alertname: MeshgwBackupOld
+        exp_alerts:
+          - exp_labels: {severity: warning, mesh: second}
+            exp_annotations:
+              summary: "No running node of mesh second has made a backup in the last day."
+              next: "run meshgw backup save, and check the timer that should do so"

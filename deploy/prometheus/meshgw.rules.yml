@@ -35,6 +35,26 @@ groups:
           summary: "Node {{ $labels.instance }} has been drained for {{ $value | humanizeDuration }} and gets no new requests."
           next: "run meshgw undrain on this node, unless it is drained on purpose"
 
+      - alert: MeshgwDataNotComplete
+        expr: meshgw_data_state{state="complete"} == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The data of node {{ $labels.instance }} is outdated, empty, incomplete or damaged."
+          next: "run meshgw status on this node: it shows the reason"
+
+      # A backup at any node counts for its whole mesh.
+      - alert: MeshgwBackupOld
+        expr: |
+          time() - max by (mesh) (
+            meshgw_last_backup_timestamp_seconds * on (job, instance) group_left (mesh) meshgw_routes_info
+          ) > 86400
+        for: 1h # so that a daily backup may be a little late
+        labels: {severity: warning}
+        annotations:
+          summary: "No running node of mesh {{ $labels.mesh }} has made a backup in the last day."
+          next: "run meshgw backup save, and check the timer that should do so"
+
       - alert: MeshgwRegionUnreachable
         expr: count by (region) (meshgw_region_unreachable) > 0
         for: 2m

@@ -97,6 +97,9 @@ type Server struct {
 	TLS         func() *tls.Config         // nil = this node has no certificate
 	TLSRequired bool                       // callers without a certificate are rejected
 
+	// Explain returns up to 1 KiB for a dialer whose key is not among Keys, which gets it in a KeyError. The dialer is
+	// not authenticated. Explain may be nil.
+	Explain func(keyID, nonce []byte) []byte
 	// Guard checks each call before it is answered. It may be nil.
 	Guard Guard
 	// Answer answers one call. Its error is sent to the caller as text.

@@ -29,6 +29,8 @@ const (
 	version   = 1
 	nonceSize = 16
 	keyIDSize = 8
+
+	maxExplanation = 1024 // bytes; a claim with all its merges takes about half of that
 )
 
 const (
@@ -43,6 +45,18 @@ const (
 
 // ErrKey is returned if the two nodes have no gossip key in common.
 var ErrKey = errors.New("the peer does not know our gossip key")
+
+// KeyError is ErrKey together with the explanation of the peer. See Server.Explain.
+type KeyError struct {
+	KeyID, Nonce []byte // what the dialer has sent
+	Explanation  []byte // is not authenticated
+}
+
+// Error implements error.
+func (e *KeyError) Error() string { return ErrKey.Error() }
+
+// Unwrap returns ErrKey.
+func (e *KeyError) Unwrap() error { return ErrKey }
 
 // errNoGossip is returned for a port that is not the gossip port of a node.
 var errNoGossip = errors.New("this is not the gossip port (--bind) of a node")
@@ -115,7 +129,7 @@ func (s *Stream) handshake(keys *memberlist.Keyring, secure bool) error {
 	switch reply[0] {
 	case accepted:
 	case unknownKey:
-		return ErrKey
+		return s.readRejection(key, nonce)
 	case certificateMismatch:
 		return ErrCertificate
 	default:
@@ -129,6 +143,27 @@ func (s *Stream) handshake(keys *memberlist.Keyring, secure bool) error {
 		s.decrypt = deriveKey(key, nonce, reply[1:], "meshgw stream 1 listener")
 	}
 	return nil
+}
+
+// readRejection reads what follows the byte unknownKey. key is nil without encryption.
+func (s *Stream) readRejection(key, nonce []byte) error {
+	if key == nil {
+		return ErrKey
+	}
+	explanation, err := io.ReadAll(io.LimitReader(s.in, maxExplanation))
+	if err != nil || len(explanation) == 0 {
+		return ErrKey
+	}
+	return &KeyError{KeyID: KeyID(key), Nonce: nonce, Explanation: explanation}
+}
+
+// rejection returns the reply to a dialer with an unknown key. It always begins with unknownKey, because release 0.8.0
+// would not recognise another byte as a rejection.
+func (srv *Server) rejection(keyID, nonce []byte) []byte {
+	if srv.Explain == nil {
+		return []byte{unknownKey}
+	}
+	return append([]byte{unknownKey}, srv.Explain(keyID, nonce)...)
 }
 
 // accept is the listener's part of the handshake. The first byte of c has been read already.
@@ -162,7 +197,7 @@ func (srv *Server) accept(c net.Conn) (*Stream, error) {
 		}
 		key := findKey(keys, theirs[:keyIDSize])
 		if key == nil {
-			_, _ = c.Write([]byte{unknownKey})
+			_, _ = c.Write(srv.rejection(theirs[:keyIDSize], theirs[keyIDSize:]))
 			return nil, ErrKey
 		}
 		s.keyID = theirs[:keyIDSize]

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // Call is one operation of the admin API.
@@ -20,6 +21,9 @@ type Call struct {
 	Group   string // The section of the reference. A call without a group is not described.
 	About   string // Its first sentence is the summary.
 	Denial  string // Tells a role that may read why it may not make this GET call.
+
+	// Needs is the lowest data state in which a node serves the call. The zero value is datastate.Complete.
+	Needs datastate.State
 
 	Params []Param
 	Query  QueryRules

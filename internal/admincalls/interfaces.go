@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // CertificateForgetter is implemented by an admin.Node that can delete an ACME certificate.
@@ -25,10 +26,10 @@ type EndpointSetRenewer interface {
 	RenewEndpointSets(source string) api.RenewedEndpointSets
 }
 
-// RoutesAwaiter is implemented by an admin.Node that can be without the route table of its mesh.
-type RoutesAwaiter interface {
-	// AwaitsRoutes returns why the node does not have the table yet, or "" if it is not waiting.
-	AwaitsRoutes() string
+// DataStateAwaiter is implemented by an admin.Node whose data can be in another state than complete.
+type DataStateAwaiter interface {
+	// AwaitDataState waits a few seconds at most for the node to reach a state, and otherwise returns an *api.Problem.
+	AwaitDataState(ctx context.Context, needed datastate.State) error
 }
 
 // Contributor is implemented by an admin.Node that has calls of its own.

@@ -17,6 +17,7 @@ import (
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/internal/state/sealed"
+	"github.com/meshgw/meshgw/internal/state/states"
 	"github.com/meshgw/meshgw/node/datadir"
 )
 
@@ -35,6 +36,7 @@ const (
 type Target struct {
 	Dir     string // the data directory, which is created if it is missing
 	Keyring string // the keyring file with the backup's key; if empty, the keyring in Dir, if there is one
+	Load    Loader // checks each state before anything is written
 }
 
 // Restored describes a restored data directory.
@@ -57,6 +59,9 @@ func (b *Backup) Restore(to Target) (Restored, error) {
 	if err != nil {
 		return Restored{}, err
 	}
+	if err := to.checkLoads(snapshots); err != nil {
+		return Restored{}, err
+	}
 	dir, err := openDir(to.Dir)
 	if err != nil {
 		return Restored{}, err
@@ -75,6 +80,21 @@ func (b *Backup) Restore(to Target) (Restored, error) {
 		return Restored{}, err
 	}
 	return result, nil
+}
+
+// checkLoads returns an error if a node could not load one of the states. A state of a later release is restored
+// unchecked, and a node of this release ignores its file.
+func (t Target) checkLoads(snapshots []snapshot) error {
+	for _, s := range snapshots {
+		if err := t.Load(s.Name, s.data); err != nil && !errors.Is(err, states.ErrUnknown) {
+			return fmt.Errorf(
+				"a node could not load the state %s of this backup, so use an older backup: %w",
+				s.Name,
+				err,
+			)
+		}
+	}
+	return nil
 }
 
 // checkEmpty returns an error if the directory has more than a keyring, a lock and lost+found.

@@ -1,14 +1,16 @@
 package backup
 
 import (
+	"fmt"
 	"net/http"
-	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/internal/state/states"
 )
 
@@ -20,6 +22,10 @@ type Keyring interface {
 	Seal(data []byte) []byte // returns data if there is no gossip key
 }
 
+// A Loader loads the snapshot of a state into an empty replica, with the decoder that a starting node uses. It returns
+// states.ErrUnknown if it has no decoder for the state.
+type Loader func(state string, snapshot []byte) error
+
 // Source makes backups at a running node. It is safe for concurrent use.
 type Source struct {
 	States *states.Table
@@ -27,10 +33,12 @@ type Source struct {
 
 	// Describe returns the header of a new backup, without its format, key and states.
 	Describe func() Header
-	// AwaitStart waits a few seconds at most for the node to have its mesh's data, and otherwise returns an error.
-	AwaitStart func() error
-	// Unreadable returns the files of the data directory that were set aside as damaged, or whose key is missing.
+	// Load loads the snapshot of a state into an empty replica, as a starting node would.
+	Load Loader
+	// Unreadable returns the files of the data directory that are damaged and unrecovered, or whose key is missing.
 	Unreadable func() []string
+	// Last is told of each backup that a client has received.
+	Last *LastSave
 
 	mu sync.Mutex // held while a backup is made, which needs several copies of the states in memory
 }
@@ -40,14 +48,15 @@ func (s *Source) Calls() []admincalls.Call {
 	return admincalls.Group("Backups", []admincalls.Call{{
 		Pattern: "GET /v1/backup", ID: "saveBackup", Since: "0.8.0",
 		Roles:  admincalls.Write,
+		Needs:  datastate.Complete,
 		Denial: "a backup has the whole route table and the hashes of keys, so it needs the role write",
 		About: "Download a backup of the mesh, for `meshgw backup restore`. " +
 			"If the node has a gossip key, the backup is encrypted with that key.",
 		Query:  admincalls.Strict,
 		Result: "", Media: mediaType,
 		Statuses: admincalls.Statuses{
-			409: "The data directory of this node has a damaged or locked file.",
-			503: "The node does not have the data of its mesh yet.",
+			409: "The node could not load a file of its data directory, for example because a gossip key is missing.",
+			503: "The data state of the node is not `complete`.",
 		},
 		Handle: s.handle,
 	}})
@@ -62,16 +71,15 @@ func (s *Source) handle(*admincalls.Request) (any, error) {
 		w.Header().Set("Content-Type", mediaType)
 		w.Header().Set("Content-Length", strconv.Itoa(len(file)))
 		w.Header().Set("Cache-Control", "no-store")
-		_, _ = w.Write(file) // the client notices an incomplete response
+		if _, err := w.Write(file); err == nil { // the client notices an incomplete response
+			s.Last.record()
+		}
 	}), nil
 }
 
-// Save returns the content of a backup file. It fails if the node may lack data, because that backup could replace a
-// good one.
+// Save returns the content of a backup file. It fails if a state lacks entries or could not be restored, because that
+// backup could replace a good one. The caller has checked that the node is complete.
 func (s *Source) Save() ([]byte, error) {
-	if err := s.AwaitStart(); err != nil {
-		return nil, api.NewProblem(http.StatusServiceUnavailable, "%v", err)
-	}
 	rows, err := s.States.BackedUp()
 	if err != nil {
 		return nil, err
@@ -87,10 +95,12 @@ func (s *Source) Save() ([]byte, error) {
 			omitted = append(omitted, row.Name)
 			continue
 		}
+		if i := slices.IndexFunc(unreadable, row.HasFile); i >= 0 {
+			return nil, lostProblem(unreadable[i], row.Name)
+		}
 		taken := row.TakeSnapshot()
-		// A fetch from a peer proves nothing, because that peer may have copied its state from this node.
-		if lost := findFileOf(taken.File, unreadable); lost != "" {
-			return nil, lostProblem(lost, row.Name)
+		if err := s.Load(row.Name, taken.Data); err != nil {
+			return nil, fmt.Errorf("no backup was made, because a node could not load its state %s: %w", row.Name, err)
 		}
 		state := State{Name: row.Name, File: taken.File, Count: taken.Count, Encrypted: row.Encrypted}
 		snapshots = append(snapshots, snapshot{State: state, data: taken.Data})
@@ -100,18 +110,6 @@ func (s *Source) Save() ([]byte, error) {
 		header.Warnings = append(header.Warnings, warning+strings.Join(omitted, ", "))
 	}
 	return encode(header, snapshots, s.Keys)
-}
-
-// findFileOf returns the first of the names that belongs to the state with this file, or "". The files of the state
-// x.snapshot begin with "x." or are in the folder x.
-func findFileOf(file string, names []string) string {
-	stem := strings.TrimSuffix(file, path.Ext(file))
-	for _, name := range names {
-		if strings.HasPrefix(name, stem+".") || strings.HasPrefix(name, stem+"/") {
-			return name
-		}
-	}
-	return ""
 }
 
 func lostProblem(file, state string) error {

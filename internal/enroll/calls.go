@@ -3,6 +3,7 @@ package enroll
 import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // Calls returns the rows of the enrollment in the table of admin calls.
@@ -11,6 +12,7 @@ func (n *Node) Calls() []admincalls.Call {
 	return admincalls.Group("Joining and revoking", []admincalls.Call{
 		{
 			Pattern: "POST /v1/features/enrollment/invite", ID: "invite", Since: "0.4.0", Roles: admincalls.Write,
+			Needs: datastate.Empty,
 			About: "Create a token with which machines can join the mesh.",
 			Body:  api.InviteRequest{}, Result: api.Invitation{},
 			Statuses: admincalls.Statuses{
@@ -24,6 +26,7 @@ func (n *Node) Calls() []admincalls.Call {
 		{
 			Pattern: "GET /v1/features/enrollment/invitations", ID: "listInvitations", Since: "0.5.0",
 			Roles:    admincalls.Readers,
+			Needs:    datastate.Any,
 			About:    "List the tokens of this node with which machines can still join.",
 			Result:   api.OpenInvitations{},
 			Statuses: admincalls.Statuses{409: notEnrolled},
@@ -32,6 +35,7 @@ func (n *Node) Calls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/features/enrollment/cancel", ID: "cancelInvitations", Since: "0.4.0",
 			Roles:    admincalls.Write,
+			Needs:    datastate.Any,
 			About:    "Cancel all tokens that this node has issued.",
 			Result:   api.CanceledInvitations{},
 			Statuses: admincalls.Statuses{409: notEnrolled, 507: admincalls.DiskFull},
@@ -39,6 +43,7 @@ func (n *Node) Calls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/features/enrollment/revoke", ID: "revokeNode", Since: "0.4.0", Roles: admincalls.Write,
+			Needs: datastate.Any,
 			About: "End a node's access by replacing the gossip key and the mesh CA. The call can take two minutes " +
 				"if that node is still running.",
 			Body: api.RevokeRequest{}, Result: api.Revocation{},

@@ -56,7 +56,8 @@ type Parts struct {
 	Reseal  func() error    // encrypts the node's files with the primary gossip key
 	Exposed func() []string // describes the secrets that every node can read
 
-	RecheckLinks func() // closes the incoming links for which IsRevokedLink is true
+	RetireKey    func(key []byte) // records that the mesh has stopped using a gossip key; may be nil
+	RecheckLinks func()           // closes the incoming links for which IsRevokedLink is true
 }
 
 // Node is the enrollment of a running node. It is safe for concurrent use after Connect.

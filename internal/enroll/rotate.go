@@ -142,7 +142,11 @@ func (n *Node) useKeys(k newKeys) error {
 }
 
 func (n *Node) dropOldKeys(k newKeys) error {
-	if err := n.changeKeyring(func([][]byte) [][]byte { return [][]byte{k.Gossip} }); err != nil {
+	err := n.changeKeyring(func(keys [][]byte) [][]byte {
+		n.retireKeys(without(keys, k.Gossip)) // first, because a repeated step would not know the keys any more
+		return [][]byte{k.Gossip}
+	})
+	if err != nil {
 		return err
 	}
 	_, trusted := n.parts.TLS.Certificates()
@@ -151,6 +155,15 @@ func (n *Node) dropOldKeys(k newKeys) error {
 	}
 	n.closeRevokedLinks(trusted)
 	return n.update(func(s *state) error { s.Rotating = false; return nil })
+}
+
+func (n *Node) retireKeys(keys [][]byte) {
+	if n.parts.RetireKey == nil {
+		return
+	}
+	for _, key := range keys {
+		n.parts.RetireKey(key)
+	}
 }
 
 func without(keys [][]byte, key []byte) [][]byte {

@@ -46,6 +46,18 @@ type Bans struct {
 
 // Open loads the bans from disk. A damaged file is set aside.
 func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Bans, error) {
+	b := newBans(cfg, log)
+	if err := b.file.Open(saved.Node{Dir: dir, Log: log}); err != nil {
+		return nil, err
+	}
+	b.enforce()
+	return b, nil
+}
+
+// NewEmpty returns a list that has no bans and no disk, for checking a snapshot.
+func NewEmpty() *Bans { return newBans(Config{Now: time.Now}, zerolog.Nop()) }
+
+func newBans(cfg Config, log zerolog.Logger) *Bans {
 	b := &Bans{cfg: cfg, list: ban.NewList(), log: log, changed: make(chan struct{}, 1)}
 	b.file = saved.NewFile(saved.Content{ // without a digest, because the snapshot has the remaining time of each ban
 		Name:     file,
@@ -54,11 +66,7 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Bans, error) {
 		Merge:    func(change []byte) error { return b.list.Merge(time.Now(), change) },
 	})
 	b.file.Connect(saved.Mesh{Push: cfg.Push})
-	if err := b.file.Open(saved.Node{Dir: dir, Log: log}); err != nil {
-		return nil, err
-	}
-	b.enforce()
-	return b, nil
+	return b
 }
 
 // File returns the copy of the list on disk. Run saves it.

@@ -173,7 +173,7 @@ func (a *Automatic) ownSolvers() map[string]acmez.Solver {
 // has to be called before Run.
 func (a *Automatic) Open(dir *datadir.Dir, keys Keyring) {
 	if err := a.file.Open(saved.Node{Dir: dir, Keys: keys, Log: a.log, List: dir.List}); err != nil {
-		dir.SetAside(stateFile, err)
+		dir.SetAsideUnrecovered(stateFile, err)
 	}
 	damaged := a.publish()
 	if len(damaged) == 0 {

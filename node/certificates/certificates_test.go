@@ -321,7 +321,7 @@ func TestADamagedFileStopsNoNode(t *testing.T) {
 			t.Fatal(err)
 		}
 		a := open(t, dir, &keyring{"a"})
-		if _, err := os.Stat(filepath.Join(dir, stateFile+".damaged")); err != nil {
+		if _, err := os.Stat(filepath.Join(dir, stateFile+".unrecovered.damaged")); err != nil {
 			t.Errorf("%s: it is not set aside: %v", name, err)
 		}
 		if !a.file.SaveOrRetry() {

@@ -29,9 +29,6 @@ func (a *Automatic) Import(offered []api.CertificateWithKey) ([]api.ImportedCert
 			maxImported,
 		)
 	}
-	if err := a.file.AwaitStart(); err != nil {
-		return nil, saved.Problem("import", err)
-	}
 	byName, err := a.bestByName(offered)
 	if err != nil {
 		return nil, err

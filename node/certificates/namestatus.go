@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/routetable/canonical"
 )
 
@@ -88,9 +87,6 @@ func (a *Automatic) coveringName(n *names, name string) string {
 // RetryName has the certificate for name requested now if its last request has failed or was refused. For a name on
 // demand that the mesh does not know, it does what a first handshake would do. Errors are *api.Problem.
 func (a *Automatic) RetryName(ctx context.Context, name string) (api.CertificateStatus, error) {
-	if err := a.file.AwaitStart(); err != nil {
-		return api.CertificateStatus{}, saved.Problem(name, err)
-	}
 	n := a.names.Load()
 	name = a.coveringName(n, name)
 	d := a.store.Demand(a.now(), name)

@@ -54,9 +54,6 @@ func (r *Replacer) Replace(ctx context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a := r.automatic
-	if err := a.file.AwaitStart(); err != nil {
-		return api.NewProblem(http.StatusServiceUnavailable, "nothing was replaced: %v", err)
-	}
 	if !r.Status().Done() {
 		return nil
 	}

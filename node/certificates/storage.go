@@ -36,7 +36,14 @@ func UnusedFile(dir *datadir.Dir) *saved.File {
 	if !dir.Exists(stateFile) {
 		return nil
 	}
-	return newFile(issuance.NewStore("", func() {})) // a store keeps the records of all authorities
+	_, file := NewEmptyStore()
+	return file
+}
+
+// NewEmptyStore returns a store that accepts the records of all authorities, and its file, which is not open.
+func NewEmptyStore() (*issuance.Store, *saved.File) {
+	store := issuance.NewStore("", func() {})
+	return store, newFile(store)
 }
 
 // JoinFiles moves the account and all certificates of a stopped node into one file, and returns the file's path. Release
@@ -54,7 +61,7 @@ func JoinFiles(dataDir string, keys [][]byte) (path string, err error) {
 		return "", err
 	}
 	defer dir.Close()
-	file := newFile(issuance.NewStore("", func() {})) // a store keeps the records of all authorities
+	_, file := NewEmptyStore()
 	err = file.Join(saved.Node{
 		Dir:  ownedDir{Dir: dir, path: dataDir, info: info},
 		Keys: &fileKeys{keys: keys},

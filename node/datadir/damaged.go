@@ -11,23 +11,34 @@ import (
 
 const (
 	damagedSuffix   = ".damaged"
-	unrecoveredMark = ".unrecovered" // precedes damagedSuffix; see RequireRecovery
+	unrecoveredMark = ".unrecovered" // precedes damagedSuffix; see SetAsideUnrecovered
 )
 
 // SetAside renames a damaged file to NAME.damaged, so that it can be examined. An earlier file of that name gets a number.
 func (d *Dir) SetAside(name string, why error) {
-	stem := name
-	if slices.ContainsFunc(d.mustRecover, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
-		stem += unrecoveredMark
+	if d.requiresRecovery(name) {
+		d.SetAsideUnrecovered(name, why)
+		return
 	}
+	d.setAside(name, name, why)
+}
+
+// SetAsideUnrecovered is SetAside for a file whose entries other nodes can send again. It uses the name
+// NAME.unrecovered.damaged. Because the mark is part of the name, it survives a crash and needs no room on the disk.
+func (d *Dir) SetAsideUnrecovered(name string, why error) {
+	if !d.setAside(name, name+unrecoveredMark, why) {
+		d.unmoved.Store(name, nil)
+	}
+}
+
+func (d *Dir) setAside(name, stem string, why error) (isMoved bool) {
 	keptAs := filepath.Join(d.path, stem+damagedSuffix)
 	d.log.Error().Err(why).Str("kept_as", keptAs).Msg("damaged file set aside: " + name)
-	if err := d.moveAside(name, stem); err != nil {
+	err := d.moveAside(name, stem)
+	if err != nil {
 		d.log.Error().Err(err).Msg("could not set the damaged file aside")
-		if stem != name {
-			d.unmoved.Store(&name)
-		}
 	}
+	return err == nil
 }
 
 // moveAside renames a file to STEM.damaged.
@@ -41,33 +52,25 @@ func (d *Dir) moveAside(name, stem string) error {
 	return d.renameDamaged(name, aside)
 }
 
-// RequireRecovery makes SetAside use the name NAME.unrecovered.damaged for the files whose names begin with prefix.
-// Because the mark is part of the name, it survives a crash and needs no room on the disk. RequireRecovery must be
-// called before these files are read.
-func (d *Dir) RequireRecovery(prefix string) { d.mustRecover = append(d.mustRecover, prefix) }
-
-// Unrecovered returns the path of a damaged file whose entries still have to be recovered, or "".
-func (d *Dir) Unrecovered() string {
-	if name := d.unmoved.Load(); name != nil {
-		return filepath.Join(d.path, *name)
+// UnrecoveredFiles returns the sorted names of the files of SetAsideUnrecovered that were neither deleted nor marked
+// as recovered.
+func (d *Dir) UnrecoveredFiles() []string {
+	names := slices.DeleteFunc(d.Damaged(), func(name string) bool {
+		return !strings.HasSuffix(name, unrecoveredMark+damagedSuffix)
+	})
+	for key := range d.unmoved.Range {
+		name, _ := key.(string)
+		names = append(names, name)
 	}
-	for _, name := range d.Damaged() {
-		if strings.HasSuffix(name, unrecoveredMark+damagedSuffix) {
-			return filepath.Join(d.path, name)
-		}
-	}
-	return ""
+	slices.Sort(names)
+	return names
 }
 
-// MarkRecovered renames the unrecovered files to NAME.damaged, because their entries are on disk again.
-func (d *Dir) MarkRecovered() error {
-	d.unmoved.Store(nil)
-	for _, name := range d.Damaged() {
-		if stem, isMarked := strings.CutSuffix(name, unrecoveredMark+damagedSuffix); isMarked {
-			if err := d.moveAside(name, stem); err != nil {
-				return err
-			}
-		}
+// MarkFileRecovered renames one of UnrecoveredFiles to NAME.damaged, because its entries are on disk again.
+func (d *Dir) MarkFileRecovered(name string) error {
+	d.unmoved.Delete(name)
+	if stem, isMarked := strings.CutSuffix(name, unrecoveredMark+damagedSuffix); isMarked {
+		return d.moveAside(name, stem)
 	}
 	return nil
 }

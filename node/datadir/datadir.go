@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -29,9 +28,9 @@ type Dir struct {
 	log  zerolog.Logger
 
 	failures    failures
-	damaged     sync.Map               // the names of the files that were set aside, in this run or earlier
-	mustRecover []string               // see RequireRecovery
-	unmoved     atomic.Pointer[string] // a file that needs recovery but could not be renamed, as on a read-only disk
+	damaged     sync.Map // the names of the files that were set aside, in this run or earlier
+	mustRecover []string // see RequireRecovery
+	unmoved     sync.Map // the files that need recovery but could not be renamed, as on a read-only disk
 	writes      writes
 	notes       notes
 	beforeClose func() // nil = nothing

@@ -35,6 +35,8 @@
 //   - membership.json: the name, region and seeds with which the node has joined its mesh
 //   - join.json: the progress of meshgw join, so that the command can be repeated
 //   - restart-pending: exists while the node runs with settings that meshgw init or meshgw join has changed
+//   - retired-keys.snapshot: the fingerprints of the gossip keys that the mesh has stopped using
+//   - last-backup.json: when the node last made a backup
 //   - drain.json: exists while the node stays drained across restarts
 //   - sealed.json: how much each gossip key has encrypted
 //   - http3-reset.json: the key with which the node ends the HTTP/3 connections of an earlier process

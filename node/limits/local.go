@@ -32,7 +32,13 @@ type localUsage struct {
 
 func newLocalUsage(now func() time.Time) *localUsage {
 	u := &localUsage{now: now, inUse: func() []quota.Record { return nil }}
-	u.file = saved.NewFile(saved.Content{Name: localFile, Snapshot: u.snapshot, Restore: u.restore, Digest: u.digest})
+	u.file = saved.NewFile(saved.Content{
+		Name:     localFile,
+		Snapshot: u.snapshot,
+		Restore:  u.restore,
+		Digest:   u.digest,
+		Local:    true,
+	})
 	return u
 }
 

@@ -1,6 +1,9 @@
 package limits
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // MeshSecret returns the secret of the mesh. It creates the secret if the mesh has none.
 func (s *State) MeshSecret() []byte {
@@ -19,3 +22,6 @@ func (l *Limiter) AwaitRecords(ctx context.Context) {
 		}
 	}
 }
+
+// NewEmptyState returns a State that has no entries and no disk, for checking a snapshot.
+func NewEmptyState(now func() time.Time) *State { return newState(now) }

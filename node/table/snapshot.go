@@ -41,7 +41,7 @@ func (r *Routes) restore() error {
 			}
 			return nil
 		}
-		r.dir.SetAside(name, err)
+		r.dir.SetAsideUnrecovered(name, err)
 	}
 	return nil
 }

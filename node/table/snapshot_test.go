@@ -76,7 +76,7 @@ func TestADamagedSnapshotGivesWayToTheOneBeforeIt(t *testing.T) {
 		if v := r.Table().Version(); v != 1 || !strings.Contains(log.String(), "set aside") || !strings.Contains(log.String(), "before the damaged one") {
 			t.Errorf("%s: version %d, log %s", name, v, log.String())
 		}
-		if kept, err := os.ReadFile(path + ".damaged"); err != nil || !bytes.Equal(kept, data) {
+		if kept, err := os.ReadFile(path + ".unrecovered.damaged"); err != nil || !bytes.Equal(kept, data) {
 			t.Errorf("%s: kept %d bytes, %v", name, len(kept), err)
 		}
 		r.dir.Close()

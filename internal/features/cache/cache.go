@@ -43,9 +43,7 @@ func New(host *filter.Host, size int64) filter.Feature {
 		Build:   c.build,
 		Prepare: c.prepare,
 		Run:     c.run,
-		States: []states.Row{
-			{Name: "cache-purges", State: c.purges.saved, File: c.purges.saved.File, Backup: states.BackedUp},
-		},
+		States:  []states.Row{c.purges.row()},
 		Services: map[string]filter.Service{
 			confirmService:    c.purges.confirm,
 			invalidateService: c.invalidations.receive,

@@ -3,6 +3,7 @@ package cache
 import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 func (c *cache) calls() []admincalls.Call {
@@ -10,6 +11,7 @@ func (c *cache) calls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/features/cache/purge", ID: "purgeCache", Since: "0.4.0",
 			Roles: admincalls.Write | admincalls.Purge,
+			Needs: datastate.Empty,
 			About: "Remove a route's responses from the cache of all nodes. If the wait times out, the late nodes " +
 				"are listed in `unconfirmed`.",
 			Body: api.PurgeRequest{}, Result: api.Purge{},

@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/internal/httpspec/httpcache"
 	"github.com/meshgw/meshgw/internal/state/owned"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/internal/state/states"
 )
 
 // Bounds of the state.
@@ -71,6 +72,13 @@ func newPurges(now func() time.Time, apply func([]*purge)) *purges {
 		Changed: func() {},
 	})
 	return p
+}
+
+// EmptyRow returns a replica of the feature's state that belongs to no node, for checking a snapshot.
+func EmptyRow(now func() time.Time) states.Row { return newPurges(now, func([]*purge) {}).row() }
+
+func (p *purges) row() states.Row {
+	return states.Row{Name: "cache-purges", State: p.saved, File: p.saved.File, Backup: states.BackedUp}
 }
 
 // decodePurge returns a purge of everything if the content is unreadable. It is always safe to purge too much.

@@ -3,12 +3,14 @@ package login
 import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 func (f *feature) calls() []admincalls.Call {
 	return admincalls.Group("Logins", []admincalls.Call{
 		{
 			Pattern: "POST /v1/features/login/logout", ID: "logOut", Since: "0.4.0", Roles: admincalls.Write,
+			Needs: datastate.Empty,
 			About: "End all logins of a user, or of all users. The call waits a few seconds at most for the other " +
 				"nodes, and lists the late nodes in `unconfirmed`.",
 			Body: api.LogoutRequest{}, Result: api.Logout{},

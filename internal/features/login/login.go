@@ -91,13 +91,7 @@ func New(node *filter.Host, cfg Config) filter.Feature {
 		cfg:       cfg,
 		ended:     newEndedLogins(now, maxEnded),
 		providers: newProviders(node, cfg),
-		keys: rotating.New(rotating.Config{
-			Name:     "login-keys",
-			File:     "login-keys.snapshot",
-			Lifetime: maxLifetime,
-			Now:      now,
-			Push:     cfg.Push,
-		}),
+		keys:      newCookieKeys(now, cfg.Push),
 		sessions:  bounded.New[*openedSession](node, cacheShare),
 		tokens:    bounded.New[claims](node, cacheShare),
 		logouts:   bounded.New[int](node, cacheShare),
@@ -131,6 +125,22 @@ func New(node *filter.Host, cfg Config) filter.Feature {
 		Calls:   f.calls(),
 		Metrics: []prometheus.Collector{f.events},
 	}
+}
+
+// EmptyKeysRow returns a replica of the cookie keys that belongs to no node, for checking a snapshot.
+func EmptyKeysRow(now func() time.Time) states.Row { return newCookieKeys(now, func(string) {}).Row() }
+
+// EmptyLogoutsRow is like EmptyKeysRow, for the logouts.
+func EmptyLogoutsRow(now func() time.Time) states.Row { return newEndedLogins(now, maxEnded).row() }
+
+func newCookieKeys(now func() time.Time, push func(state string)) *rotating.Keys {
+	return rotating.New(rotating.Config{
+		Name:     "login-keys",
+		File:     "login-keys.snapshot",
+		Lifetime: maxLifetime,
+		Now:      now,
+		Push:     push,
+	})
 }
 
 func (f *feature) buildAuth(rule *routetable.Rule, a *routetable.Auth) (filter.AuthMethod, error) {

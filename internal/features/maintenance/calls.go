@@ -3,12 +3,14 @@ package maintenance
 import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 func (a *adminAPI) calls() []admincalls.Call {
 	return admincalls.Group("Maintenance mode", []admincalls.Call{
 		{
 			Pattern: "GET /v1/features/maintenance", ID: "listMaintenance", Since: "0.4.0", Roles: admincalls.Readers,
+			Needs:  datastate.Incomplete,
 			About:  "List the hosts in maintenance mode.",
 			Result: []api.Maintenance{},
 			Handle: admincalls.WithDecoder(a.list),
@@ -16,6 +18,7 @@ func (a *adminAPI) calls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/features/maintenance/on", ID: "beginMaintenance", Since: "0.4.0",
 			Roles: admincalls.Write,
+			Needs: datastate.Empty,
 			About: "Turn maintenance mode on for a host, or replace its settings. The call waits a few seconds at " +
 				"most for the other nodes, and lists the late nodes in `unconfirmed`.",
 			Body: api.MaintenanceRequest{}, Result: api.MaintenanceChange{},
@@ -29,6 +32,7 @@ func (a *adminAPI) calls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/features/maintenance/off", ID: "endMaintenance", Since: "0.4.0",
 			Roles: admincalls.Write,
+			Needs: datastate.Incomplete,
 			About: "Turn maintenance mode off for a host. The call waits a few seconds at most for the other nodes, " +
 				"and lists the late nodes in `unconfirmed`.",
 			Body: api.EndMaintenanceRequest{}, Result: api.MaintenanceChange{},

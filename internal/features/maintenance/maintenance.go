@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -30,16 +31,27 @@ func New(node *filter.Host) filter.Feature {
 		Diverts:   s.diverts,
 		ErrorBody: s.page,
 		Prepare:   func(table, _ *routetable.Table) { a.table.Store(table) },
-		States: []states.Row{
-			{Name: "maintenance", State: s.saved, File: s.saved.File, BeforeReady: true, Backup: states.BackedUp},
-		},
-		Services: map[string]filter.Service{confirmService: s.confirm},
-		Calls:    a.calls(),
-		Status:   func() any { return s.index.Load().hosts },
+		States:    []states.Row{s.row()},
+		Services:  map[string]filter.Service{confirmService: s.confirm},
+		Calls:     a.calls(),
+		Status:    func() any { return s.index.Load().hosts },
 		Metrics: []prometheus.Collector{prometheus.NewGaugeFunc(
 			prometheus.GaugeOpts{Name: "meshgw_maintenance_hosts", Help: "Number of hosts in maintenance mode."},
 			func() float64 { return float64(len(s.index.Load().hosts)) },
 		)},
+	}
+}
+
+// EmptyRow returns a replica of the feature's state that belongs to no node, for checking a snapshot.
+func EmptyRow(now func() time.Time) states.Row { return newStore(now).row() }
+
+func (s *store) row() states.Row {
+	return states.Row{
+		Name:        "maintenance",
+		State:       s.saved,
+		File:        s.saved.File,
+		BeforeReady: true,
+		Backup:      states.BackedUp,
 	}
 }
 

@@ -42,6 +42,9 @@ func newRecords(changed func(upstream string)) *records {
 	return r
 }
 
+// EmptyRow returns a replica of the feature's state that belongs to no node, for checking a snapshot.
+func EmptyRow() states.Row { return newRecords(func(string) {}).row() }
+
 func (r *records) row() states.Row {
 	return states.Row{Name: "on-demand", State: r, File: r.file, BeforeReady: true, Backup: states.BackedUp}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/internal/state/owned"
 	"github.com/meshgw/meshgw/internal/state/saved"
 )
@@ -33,6 +34,7 @@ func (a *adminAPI) calls() []admincalls.Call {
 			ID:      "listRegionDrains",
 			Since:   "0.8.0",
 			Roles:   admincalls.Readers,
+			Needs:   datastate.Incomplete,
 			About:   "List the drained regions.",
 			Result:  []api.RegionDrain{},
 			Handle:  func(*admincalls.Request) (any, error) { return a.store.list(), nil },
@@ -42,6 +44,7 @@ func (a *adminAPI) calls() []admincalls.Call {
 			ID:      "drainRegion",
 			Since:   "0.8.0",
 			Roles:   admincalls.Write,
+			Needs:   datastate.Empty,
 			About:   "Take the endpoints of a region out of use." + waits,
 			Body:    api.RegionDrainRequest{},
 			Result:  api.RegionDrainChange{},
@@ -57,6 +60,7 @@ func (a *adminAPI) calls() []admincalls.Call {
 			ID:       "undrainRegion",
 			Since:    "0.8.0",
 			Roles:    admincalls.Write,
+			Needs:    datastate.Incomplete,
 			About:    "End the drain of a region." + waits,
 			Body:     api.RegionScope{},
 			Result:   api.RegionDrainChange{},

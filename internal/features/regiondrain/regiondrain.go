@@ -6,6 +6,8 @@
 package regiondrain
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/api"
@@ -34,11 +36,9 @@ func New(node *filter.Host, topology Topology) filter.Feature {
 	s := newStore(node.Now)
 	a := &adminAPI{node: node, store: s, topology: topology}
 	return filter.Feature{
-		Name:    name,
-		Prepare: func(_, _ *routetable.Table) { node.Proxy.AvoidRegions(s.isDrained) },
-		States: []states.Row{
-			{Name: name, State: s.saved, File: s.saved.File, BeforeReady: true, Backup: states.BackedUp},
-		},
+		Name:     name,
+		Prepare:  func(_, _ *routetable.Table) { node.Proxy.AvoidRegions(s.isDrained) },
+		States:   []states.Row{s.row()},
 		Services: map[string]filter.Service{confirmService: s.confirm},
 		Calls:    a.calls(),
 		Status:   func() any { return scopesOf(s.list()) },
@@ -50,6 +50,13 @@ func New(node *filter.Host, topology Topology) filter.Feature {
 			func() float64 { return float64(len(s.list())) },
 		)},
 	}
+}
+
+// EmptyRow returns a replica of the feature's state that belongs to no node, for checking a snapshot.
+func EmptyRow(now func() time.Time) states.Row { return newStore(now).row() }
+
+func (s *store) row() states.Row {
+	return states.Row{Name: name, State: s.saved, File: s.saved.File, BeforeReady: true, Backup: states.BackedUp}
 }
 
 // scopesOf leaves out the details of drains, to keep the status short. The result is nil if there are no drains.

@@ -32,6 +32,7 @@ func TestCodecsAgreeWithTheProtoFiles(t *testing.T) {
 	t.Run("syncs", s.syncs)
 	t.Run("identities", s.identities)
 	t.Run("calls", s.calls)
+	t.Run("key rejections", s.keyRejections)
 	t.Run("replicated map", s.replicatedMap)
 	t.Run("tracked map", s.trackedMap)
 	t.Run("pieces of certificates", s.certificatePieces)

@@ -7,11 +7,16 @@ import (
 	"net"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/memberlist"
+	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/gossip/stream"
 	"github.com/meshgw/meshgw/gossip/wire"
+	"github.com/meshgw/meshgw/internal/state/meshrecord"
+	"github.com/meshgw/meshgw/internal/state/retiredkeys"
+	"github.com/meshgw/meshgw/node/datadir"
 )
 
 // readsBack checks that a codec reads the value that it wrote before.
@@ -107,5 +112,22 @@ func (s *schema) calls(t *testing.T) {
 		}
 		s.expect(t, "Call", conn.written.Bytes()[frameHead:], `service: "`+service+`" request: "hello" mesh: "m"`)
 		s.expect(t, "Answer", conn.read.Bytes()[frameHead:], answer)
+	}
+}
+
+func (s *schema) keyRejections(t *testing.T) {
+	dir, err := datadir.Open(t.TempDir(), zerolog.Nop())
+	must(t, err)
+	defer dir.Close()
+	record, err := meshrecord.Open(dir, true, zerolog.Nop())
+	must(t, err)
+	record.Establish(7)
+	now := func() time.Time { return time.UnixMilli(1000) }
+	list := retiredkeys.New(retiredkeys.Config{Now: now, Record: record, Push: func(string) {}})
+	list.SetPrimary([]byte("new key"))
+	list.Retire([]byte("old key"))
+	m := s.decode(t, "KeyRejection", list.Explain(stream.KeyID([]byte("old key")), []byte("nonce")))
+	if at(m, "retired_at").Uint() != 1000 || !bytes.Equal(at(m, "mesh").Bytes(), record.Claim()) {
+		t.Errorf("got %v", m)
 	}
 }

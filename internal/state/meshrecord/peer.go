@@ -8,7 +8,8 @@ type Peer struct {
 
 	// Err is nil if a node has answered that may belong to this node's mesh.
 	Err error
-	// Silent means that Err arose because no connection was made.
+	// Silent means that Err arose because no connection was made, or because a node of another mesh or an outdated
+	// node has rejected the gossip key.
 	Silent bool
 
 	Name, NodeID string

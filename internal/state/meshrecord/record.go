@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,6 +23,9 @@ import (
 
 // File is the name of the record in the data directory. The suffix makes every release of "meshgw join" move it aside.
 const File = "mesh.snapshot"
+
+// IsFile reports whether a name in the data directory is that of the record, or of a damaged copy.
+func IsFile(name string) bool { return strings.HasPrefix(name, File) }
 
 // Status says how much of the mesh's data a node has. Nodes send these values to each other.
 type Status string
@@ -38,7 +42,7 @@ const (
 type Dir interface {
 	Read(name string) ([]byte, error) // returns nil if the file does not exist
 	Write(name string, data []byte) error
-	SetAside(name string, why error)
+	SetAsideUnrecovered(name string, why error)
 }
 
 // content is the content of File.
@@ -61,6 +65,8 @@ type Record struct {
 	log     zerolog.Logger
 	unsaved chan struct{}
 	found   chan struct{} // see FoundMesh
+
+	misleads func() bool // see DistrustWhile
 
 	status atomic.Value // a Status
 	mesh   atomic.Pointer[knownMesh]
@@ -91,7 +97,7 @@ func Open(dir Dir, hasData bool, log zerolog.Logger) (*Record, error) {
 	}
 	if data != nil {
 		if saved, err := decode(data); err != nil {
-			dir.SetAside(File, err)
+			dir.SetAsideUnrecovered(File, err)
 		} else {
 			c = saved
 			r.onDisk = string(data)
@@ -121,6 +127,19 @@ func decode(data []byte) (c content, err error) {
 // Status returns how much of the mesh's data this node has.
 func (r *Record) Status() Status {
 	status, _ := r.status.Load().(Status)
+	return status
+}
+
+// DistrustWhile makes StatusForPeers hide that the node is complete while misleads returns true. It must be called
+// before the node answers its peers.
+func (r *Record) DistrustWhile(misleads func() bool) { r.misleads = misleads }
+
+// StatusForPeers returns the status that this node tells other nodes. They copy the data of a complete node.
+func (r *Record) StatusForPeers() Status {
+	status := r.Status()
+	if status == Complete && r.misleads != nil && r.misleads() {
+		return Fetching
+	}
 	return status
 }
 

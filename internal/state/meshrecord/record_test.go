@@ -17,8 +17,8 @@ type disk struct {
 	isSetAside bool
 }
 
-func (d *disk) Read(string) ([]byte, error) { return d.content, nil }
-func (d *disk) SetAside(string, error)      { d.isSetAside = true }
+func (d *disk) Read(string) ([]byte, error)       { return d.content, nil }
+func (d *disk) SetAsideUnrecovered(string, error) { d.isSetAside = true }
 
 func (d *disk) Write(_ string, data []byte) error {
 	if d.isFull {

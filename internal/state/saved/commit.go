@@ -33,7 +33,8 @@ type Mesh struct {
 func (f *File) Connect(mesh Mesh) { f.mesh = mesh }
 
 // AwaitStart waits until a starting node has the mesh's data and has asked for newer entries, or returns ErrBehind.
-// A caller whose result depends on the entries has to call it before it reads them.
+// The admin router already waits for the data state that a call declares. AwaitStart is for the calls that need more
+// for some callers or entries.
 func (f *File) AwaitStart() error {
 	if f.mesh.AwaitComplete != nil && !f.mesh.AwaitComplete() {
 		return ErrBehind

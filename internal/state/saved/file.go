@@ -52,6 +52,9 @@ type Content struct {
 	// Irreplaceable means that nodes cannot create the entries again. See File.IsLost.
 	Irreplaceable bool
 
+	// Local means that the state is not replicated, so no other node can replace a damaged file.
+	Local bool
+
 	// Unlocked is called after a running node has loaded a file whose gossip key is back. It may be nil.
 	Unlocked func()
 
@@ -151,7 +154,7 @@ func (f *File) Open(node Node) error {
 	}
 	switch {
 	case err != nil:
-		node.Dir.SetAside(f.content.Name, err)
+		f.setAsideDamaged(f.content.Name, err)
 	case lacksChecksum(file, data):
 		f.Touch()
 	default:
@@ -159,6 +162,20 @@ func (f *File) Open(node Node) error {
 	}
 	f.unlock()
 	return nil
+}
+
+// recoveringDir is a Dir that remembers the damaged files whose entries have not come back yet.
+type recoveringDir interface {
+	SetAsideUnrecovered(name string, why error)
+}
+
+// setAsideDamaged moves a damaged file of this state out of the way.
+func (f *File) setAsideDamaged(name string, why error) {
+	if dir, ok := f.node.Dir.(recoveringDir); ok && !f.content.Local {
+		dir.SetAsideUnrecovered(name, why)
+		return
+	}
+	f.node.Dir.SetAside(name, why)
 }
 
 // Touch tells Run that the state may have changed. It does not block.

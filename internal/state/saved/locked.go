@@ -45,7 +45,7 @@ func (f *File) setAside(name string, why error) {
 			return
 		}
 	}
-	f.node.Dir.SetAside(name, why)
+	f.setAsideDamaged(name, why)
 }
 
 // isPresent reports whether a file exists or may exist.

@@ -151,7 +151,7 @@ func (f *File) openParts() {
 	numbers, err := f.listParts()
 	isPartAside := err != nil
 	if err != nil {
-		f.node.Dir.SetAside(folderOf(f.content.Name), err)
+		f.setAsideDamaged(folderOf(f.content.Name), err)
 	}
 	for _, part := range numbers {
 		name := partName(f.content.Name, part)

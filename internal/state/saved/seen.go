@@ -104,7 +104,7 @@ func (f *File) restoreSeen(isPartAside bool) {
 		_, err = f.content.Records.RestoreRecords(file)
 	}
 	if err != nil {
-		f.node.Dir.SetAside(name, err)
+		f.setAsideDamaged(name, err)
 	}
 }
 

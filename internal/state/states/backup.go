@@ -1,6 +1,7 @@
 package states
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/meshgw/meshgw/internal/state/saved"
@@ -33,6 +34,17 @@ func (r Row) TakeSnapshot() Snapshot {
 		return r.Snapshot()
 	}
 	return Snapshot{File: r.File.Name(), Data: r.File.Snapshot()}
+}
+
+// ErrUnknown is the error for a snapshot of a state that this release cannot load.
+var ErrUnknown = errors.New("this release has no decoder for the state")
+
+// Load merges the data of a Snapshot into the replica, with the decoder that a starting node uses.
+func (r Row) Load(snapshot []byte) error {
+	if r.Restore != nil {
+		return r.Restore(snapshot)
+	}
+	return r.File.Load(snapshot)
 }
 
 // BackedUp returns the rows whose states belong in a backup. It fails if a row does not say whether it is backed up.

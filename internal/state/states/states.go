@@ -9,7 +9,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/rs/zerolog"
@@ -48,11 +50,28 @@ type Row struct {
 	// BeforeReady means that a starting node fetches the state from the mesh before it is ready.
 	BeforeReady bool
 
+	// Guards means that lost entries could admit a client who should be rejected. A damaged file then makes the node
+	// incomplete. The damaged file of another state only stops backups and new nodes.
+	Guards bool
+
 	// Backup says whether a backup has the state. Every row must set it.
 	Backup Backup
 
 	// Snapshot returns the state for a backup. If it is nil, the backup has the snapshot of File.
 	Snapshot func() Snapshot
+
+	// Restore merges a snapshot, as a starting node does. It is needed only by Load, and only without File.
+	Restore func(snapshot []byte) error
+}
+
+// HasFile reports whether a name in the data directory belongs to this state. The files of the state with the file
+// x.snapshot begin with "x." or are in the folder x. A state that writes its own files names them after itself.
+func (r Row) HasFile(name string) bool {
+	stem := r.Name
+	if r.File != nil {
+		stem = strings.TrimSuffix(r.File.Name(), path.Ext(r.File.Name()))
+	}
+	return name == stem || strings.HasPrefix(name, stem+".") || strings.HasPrefix(name, stem+"/")
 }
 
 // Table has the replicated states of a node. Add, Connect and Open are called while the node starts; the other methods

@@ -150,7 +150,7 @@ func (m *machine) writeOwnRows(prefix string) {
 		m.world.log.fail("%s answers a request with %d", m.name, status)
 	}
 	m.changeRow("on-demand", func(s states.State) { s.(plainMap).Put(name, 0, []byte(`{"id":1}`)) })
-	for _, row := range []string{"login-keys", "logouts"} {
+	for _, row := range []string{"login-keys", "logouts", "retired-keys"} {
 		entry := crdt.Entry{Key: fmt.Sprintf("%-12.12s", name), Version: uint64(now.UnixMilli()), Value: make([]byte, 32)}
 		m.changeRow(row, func(s states.State) {
 			if err := s.Merge(entry.Append(nil)); err != nil {

@@ -115,7 +115,7 @@ func (m *machine) config() config.Config {
 	if regions := m.world.scenario.regions; regions != nil {
 		c.Node.Region, c.Listen.Mesh = regions[m.index%len(regions)], net.JoinHostPort(m.ip, linkPort)
 	}
-	c.Gossip = config.Gossip{Bind: net.JoinHostPort(m.ip, gossipPort), KeyringFile: m.world.keys, Profile: cmp.Or(m.world.scenario.profile, "lan")}
+	c.Gossip = config.Gossip{Bind: net.JoinHostPort(m.ip, gossipPort), KeyringFile: m.keyringFile(), Profile: cmp.Or(m.world.scenario.profile, "lan")}
 	c.Gossip.ForgetFailedAfter = m.world.scenario.forgetFailedAfter
 	seeds := m.seeds
 	if seeds == nil {

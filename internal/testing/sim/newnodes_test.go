@@ -169,7 +169,7 @@ func TestAWipedNodeWithoutSeedsIsIncompleteWhenItsMeshReturns(t *testing.T) {
 				return
 			}
 		}
-		if page, err := first.process.node.ListTenants(api.TenantQuery{}); err == nil && page.Total != 1 {
+		if page, err := first.process.client.Tenants(w.t.Context(), api.TenantQuery{}); err == nil && page.Total != 1 {
 			w.log.fail("the node lists %d tenants, want 1", page.Total)
 		}
 		w.within(time.Minute, "the node has the key again", first.accepts("acme"))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/backup"
+	"github.com/meshgw/meshgw/node"
 )
 
 // The restored node has the name, the address and the gossip key of an old node, so the old nodes keep calling it.
@@ -114,7 +115,7 @@ func (m *machine) restore(file []byte) bool {
 	m.dir += ".restored"
 	b, err := backup.Parse(file)
 	if err == nil {
-		_, err = b.Restore(backup.Target{Dir: m.dir, Keyring: m.world.keys})
+		_, err = b.Restore(backup.Target{Dir: m.dir, Keyring: m.world.keys, Load: node.LoadSnapshot})
 	}
 	if err != nil {
 		m.world.log.fail("restore the backup at %s: %v", m.name, err)

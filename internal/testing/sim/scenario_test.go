@@ -23,6 +23,7 @@ type scenario struct {
 	intactDisks  bool // a crash never damages files
 	hasOwnRoutes bool // the test applies routes that the ledger does not know
 	enrolled     bool // nodes have automatic mesh certificates, and admit machines with tokens
+	ownKeyrings  bool // each node has a keyring file in its data directory, so that the keys can differ
 	certificates bool // nodes share automatic certificates, but order none
 }
 

@@ -26,6 +26,7 @@ func TestStatesLoseNoWriteAndUndoNoDeletion(t *testing.T) {
 			s.play(r)
 			w.settle()
 			if w.within(20*time.Second, "all have the acknowledged entries", s.allAgree) {
+				time.Sleep(5 * time.Second) // if all nodes have just restarted, they write the unsaved rows again
 				s.copies.replay(w, everyRow)
 				s.checkDisks(r)
 			}

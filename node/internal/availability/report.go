@@ -25,6 +25,8 @@ type Report struct {
 	routes    func() roster.Routes
 	push      func() // sends the report to the mesh soon
 
+	isDataOutdated func() bool // see HoldBackWhile
+
 	peerJoined chan struct{} // wakes Introduce
 
 	phase  atomic.Pointer[roster.Phase]
@@ -79,13 +81,23 @@ func (r *Report) State() roster.Node {
 	node.Reports = roster.NewestReports
 	node.LimitMessages = roster.LimitRegions
 	node.Weight = int(r.weight.Load())
-	node.Phase = *r.phase.Load()
+	node.Phase = r.Phase()
 	node.Load = *r.load.Load()
 	return node
 }
 
+// HoldBackWhile makes the node report that it is starting, instead of serving or shedding, while its data is outdated.
+// It must be called before the node runs. The caller calls Publish when the result of isDataOutdated changes.
+func (r *Report) HoldBackWhile(isDataOutdated func() bool) { r.isDataOutdated = isDataOutdated }
+
 // Phase returns the current phase of this node.
-func (r *Report) Phase() roster.Phase { return *r.phase.Load() }
+func (r *Report) Phase() roster.Phase {
+	phase := *r.phase.Load()
+	if phase != roster.Draining && r.isDataOutdated != nil && r.isDataOutdated() {
+		return roster.Starting
+	}
+	return phase
+}
 
 // Load returns the load that was measured last.
 func (r *Report) Load() roster.Load { return *r.load.Load() }

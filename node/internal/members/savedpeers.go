@@ -40,7 +40,7 @@ func (p *PeerSaver) PeersChanged() { loop.Wake(p.changed) }
 
 // Run saves the peers until ctx ends.
 func (p *PeerSaver) Run(ctx context.Context) {
-	var last []gossip.Peer
+	last := SavedPeers(p.dir) // so that the removal of the last peer is saved too
 	for {
 		select {
 		case <-ctx.Done():

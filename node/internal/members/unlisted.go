@@ -43,6 +43,19 @@ func (m *List) UnheardPeers() (names []string) {
 	return names
 }
 
+// Unreachable returns the names of the nodes that still belong to the mesh but do not answer: the failed members, and
+// the unheard peers.
+func (m *List) Unreachable() []string {
+	names := m.UnheardPeers()
+	for _, info := range m.All() {
+		if info.Member.Node && info.Member.Status == api.MemberFailed {
+			names = append(names, info.Member.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // seemsRemoved reports whether a peer of which no node has a report was removed from the mesh. The other explanation is
 // that all nodes have restarted since it failed. It then counts for as long as it does for limits.
 func (m *List) seemsRemoved(p gossip.Peer) bool {

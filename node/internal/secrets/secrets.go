@@ -119,8 +119,12 @@ func (s *Secrets) PutSecret(ask api.SecretRequest, source string) (api.Secret, e
 
 // RemoveSecret removes a secret, unless the route table uses it.
 func (s *Secrets) RemoveSecret(name, source string) (api.Secret, error) {
-	if err := s.File.AwaitStart(); err != nil {
-		return api.Secret{}, saved.Problem("secret "+name, err)
+	if _, _, exists := s.values.Find(
+		name,
+	); !exists { // the mesh may have the secret, and it must not arrive after the check
+		if err := s.File.AwaitStart(); err != nil {
+			return api.Secret{}, saved.Problem("secret "+name, err)
+		}
 	}
 	if _, _, exists := s.values.Find(name); exists && s.values.MayChange(name, source) == nil {
 		if err := s.checkRemoval(name); err != nil {

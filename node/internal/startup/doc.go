@@ -9,4 +9,7 @@
 //
 // The first three steps are goals of one retry loop (loop.go), which asks the peers through a Fetcher (fetcher.go).
 // round.go interprets their answers.
+//
+// datastate.go computes the node's data state, which decides what the node serves. outdated.go follows the gossip key,
+// and damage.go recovers the damaged files.
 package startup

@@ -168,6 +168,9 @@ func (c *Fetcher) has(state string) bool {
 	return c.fetched[state]
 }
 
+// hasAsked reports whether this node has asked its peers for newer entries, or has no peers to ask.
+func (c *Fetcher) hasAsked() bool { return c.cfg.Alone || isClosed(c.asked) }
+
 // unfetched returns the names of the states that no complete peer has sent yet.
 func (c *Fetcher) unfetched() (names []string) {
 	for _, row := range c.cfg.States.Replicated() {
@@ -198,14 +201,14 @@ func (c *Fetcher) missing() string {
 // awaitStartTimeout is how long a call of the admin API waits for the first fetch, or for the node to become complete.
 const awaitStartTimeout = 4 * time.Second
 
-// AwaitComplete waits a few seconds at most for the node to have its mesh's data, and reports whether it has.
-func (c *Fetcher) AwaitComplete() bool {
+// awaitComplete waits a few seconds at most for the node to have its mesh's data, and reports whether it has.
+func (c *Fetcher) awaitComplete() bool {
 	if !c.cfg.Record.IsIncomplete() {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), awaitStartTimeout)
 	defer cancel()
-	for c.cfg.Record.IsIncomplete() && loop.Pause(ctx, 10*time.Millisecond) {
+	for c.cfg.Record.IsIncomplete() && loop.Pause(ctx, statePollInterval) {
 	}
 	return !c.cfg.Record.IsIncomplete()
 }
@@ -217,7 +220,7 @@ func (c *Fetcher) MeshFor(state string) saved.Mesh {
 			c.cfg.Committed()
 			c.cfg.Mesh.Push(state)
 		},
-		AwaitComplete: c.AwaitComplete,
+		AwaitComplete: c.awaitComplete,
 		AwaitStart: func() bool {
 			if c.cfg.Alone || c.has(state) {
 				return true

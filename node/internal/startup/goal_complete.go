@@ -20,7 +20,7 @@ type completeGoal struct {
 	fetcher  *Fetcher
 	joinOnly bool // the node must not found a mesh
 	hasSeeds bool
-	damaged  string // see Config.DamagedFile
+	damaged  string // the path of the file whose damage has made the node incomplete; usually empty
 
 	// mayServeAlone reports whether the node has a route file that it can serve without the mesh's data. If it is not
 	// nil, the goal also ends when that is so and the seeds stay silent.

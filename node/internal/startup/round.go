@@ -58,7 +58,7 @@ func (r *round) hasSent(results []gossip.FetchResult) bool {
 
 // rejection returns the address of a peer that has rejected this node's gossip key, unless another has accepted it.
 func (r *round) rejection() string {
-	i := slices.IndexFunc(r.peers, func(p meshrecord.Peer) bool { return errors.Is(p.Err, gossip.ErrKey) })
+	i := slices.IndexFunc(r.peers, func(p meshrecord.Peer) bool { return errors.Is(p.Err, gossip.ErrKey) && !p.Silent })
 	if i < 0 || r.hasAnswer() {
 		return ""
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/state/retiredkeys"
 	"github.com/meshgw/meshgw/node/internal/local"
 	"github.com/meshgw/meshgw/node/table"
 )
@@ -25,11 +26,16 @@ type Startup struct {
 	missing    func() string // names the states besides the route table that the node still needs
 	isServed   func() bool   // whether the newest route table that has arrived is in service
 	checkLost  func() error  // returns an error if the node must not start because a state is lost
-	rejection  func() string // returns the address of a peer that rejects the gossip key, unless another accepts it
+	rejection  func() string // returns why the gossip key keeps the node from becoming ready, or ""
 	apply      func() string // puts the states into use, and returns why a listener is not open, or ""
 	log        zerolog.Logger
 
 	awaitPeers func(context.Context) // returns when the limiter and the data plane know the other nodes
+
+	damage          *Damage
+	retired         *retiredkeys.List
+	wasOutdated     atomic.Bool // see followKeys
+	outdatedChanged func()
 
 	saveStates func() error
 	useCounts  func(context.Context)
@@ -44,8 +50,10 @@ type Config struct {
 	Self    *local.Node
 	Routes  *table.Routes
 	Fetcher *Fetcher
+	Damage  *Damage
 
-	DamagedFile string // the path of the file whose damage has made the node incomplete; usually empty
+	RetiredKeys     *retiredkeys.List
+	OutdatedChanged func() // is called after the result of IsOutdated has changed
 
 	ExpectedTable func(names []string) string // names a node that may still bring a table, or returns ""
 	AwaitPeers    func(context.Context)       // returns when the limiter and the data plane know the other nodes
@@ -62,22 +70,25 @@ func New(c Config) *Startup {
 		close(c.Fetcher.complete)
 	}
 	s := &Startup{
-		settled:    c.Routes.Settled(),
-		fetch:      c.Fetcher.fetch,
-		missing:    c.Fetcher.missing,
-		fetcher:    c.Fetcher,
-		rejection:  func() string { return new(c.Fetcher.lastRound()).rejection() },
-		saveStates: c.SaveStates,
-		useCounts:  c.UseCounts,
-		apply:      c.UseStates,
-		awaitPeers: c.AwaitPeers,
-		log:        c.Self.Log,
-		hasRoutes:  func() bool { return c.Routes.Table().Version() > 0 },
-		isServed:   func() bool { return c.Routes.Table() == store.Table() },
-		checkLost:  func() error { return c.Fetcher.cfg.States.CheckLost(cfg.DataDir) },
-		done:       make(chan struct{}),
-		delayed:    make(chan struct{}),
+		settled:         c.Routes.Settled(),
+		fetch:           c.Fetcher.fetch,
+		missing:         c.Fetcher.missing,
+		fetcher:         c.Fetcher,
+		damage:          c.Damage,
+		retired:         c.RetiredKeys,
+		outdatedChanged: c.OutdatedChanged,
+		saveStates:      c.SaveStates,
+		useCounts:       c.UseCounts,
+		apply:           c.UseStates,
+		awaitPeers:      c.AwaitPeers,
+		log:             c.Self.Log,
+		hasRoutes:       func() bool { return c.Routes.Table().Version() > 0 },
+		isServed:        func() bool { return c.Routes.Table() == store.Table() },
+		checkLost:       func() error { return c.Fetcher.cfg.States.CheckLost(cfg.DataDir) },
+		done:            make(chan struct{}),
+		delayed:         make(chan struct{}),
 	}
+	s.rejection = s.whyRejected
 	s.discovery = &tableGoal{
 		version:       func() uint64 { return store.Table().Version() },
 		changed:       store.Changed,
@@ -92,7 +103,7 @@ func New(c Config) *Startup {
 		fetcher:  c.Fetcher,
 		joinOnly: cfg.Gossip.JoinOnly,
 		hasSeeds: s.discovery.hasSeeds,
-		damaged:  c.DamagedFile,
+		damaged:  c.Damage.firstPath(c.Damage.guardingFiles()),
 		pending:  s.notePending,
 		order:    &foundingOrder{given: make(chan struct{}, 1)},
 	}
@@ -111,6 +122,8 @@ func (s *Startup) Run(ctx context.Context) error {
 	var completing sync.WaitGroup
 	defer completing.Wait()
 	ctx, cancel := context.WithCancel(ctx)
+	completing.Go(func() { s.followKeys(ctx) })
+	completing.Go(func() { s.recoverFiles(ctx) })
 	if isClosed(s.fetcher.complete) {
 		completing.Go(func() { s.stayComplete(ctx) })
 	} else {
@@ -177,7 +190,7 @@ func (s *Startup) becomeComplete(ctx context.Context, hasData bool) {
 	if ctx.Err() != nil {
 		return
 	}
-	err := s.saveStates()
+	err := s.saveFetched()
 	s.useCounts(ctx)
 	record := s.fetcher.cfg.Record
 	record.MarkComplete(err == nil)
@@ -185,23 +198,28 @@ func (s *Startup) becomeComplete(ctx context.Context, hasData bool) {
 		close(s.fetcher.complete)
 	}
 	for err != nil && loop.Pause(ctx, saveRetry) {
-		err = s.saveStates()
+		err = s.saveFetched()
 		record.MarkComplete(err == nil)
 	}
+}
+
+// saveFetched writes all states to disk, once the node has the data of its mesh.
+func (s *Startup) saveFetched() error {
+	if err := s.saveStates(); err != nil {
+		return err
+	}
+	return s.damage.markRecovered(s.damage.guardingFiles())
 }
 
 // Found lets an empty node found a mesh although its seeds do not answer, because a person has applied routes at it.
 func (s *Startup) Found() { s.completion.order.give() }
 
-// AwaitComplete waits a few seconds at most for the node to have its mesh's data, and reports whether it has.
-func (s *Startup) AwaitComplete() bool { return s.fetcher.AwaitComplete() }
-
-// awaitAcceptance waits while the peers reject this node's gossip key. The node has then missed a key rotation, and
-// would serve its outdated states for ever. It reports whether it has waited.
+// awaitAcceptance waits while this node's gossip key is retired, or the peers reject it. The node has then missed a key
+// rotation, and would serve its outdated states for ever. It reports whether it has waited.
 func (s *Startup) awaitAcceptance(ctx context.Context) (hasWaited bool) {
-	for addr := s.rejection(); addr != ""; addr = s.rejection() {
+	for why := s.rejection(); why != ""; why = s.rejection() {
 		hasWaited = true
-		s.reason.Store(new(addr + " rejects this node's gossip key, and no other node accepts it"))
+		s.reason.Store(&why)
 		s.markDelayed()
 		if !loop.Pause(ctx, time.Second) {
 			break
@@ -261,6 +279,8 @@ func (s *Startup) waitsFor() string {
 // Reason describes what a starting node is waiting for.
 func (s *Startup) Reason() string {
 	switch {
+	case s.IsOutdated():
+		return s.whyOutdated()
 	case s.IsTableSettled():
 		return s.waitsFor()
 	case isClosed(s.discovery.known):
@@ -302,6 +322,9 @@ func (s *Startup) Wait(ctx context.Context) {
 
 // Overdue describes what the node has awaited for too long: its first routes, or anything else. Both are usually empty.
 func (s *Startup) Overdue() (routes, other string) {
+	if s.IsOutdated() {
+		return "", s.whyOutdated()
+	}
 	if s.AwaitsRoutes() && isClosed(s.discovery.late) {
 		routes = s.Reason()
 	}

@@ -3,6 +3,7 @@ package tenants
 import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // Calls returns the admin calls that are not part of the released interface admin.Tenants.
@@ -13,6 +14,7 @@ func (s *Store) Calls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/tenants/{name}/create", ID: "createTenant", Since: "0.8.0",
 			Roles: admincalls.Write | admincalls.Tenants,
+			Needs: datastate.Damaged,
 			About: "Create a stored tenant with its first API key. Only this response has the key. " +
 				"Two nodes can accept the same name at the same moment, so use your own ID of the customer as the name.",
 			Params: params,
@@ -31,6 +33,7 @@ func (s *Store) Calls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/tenants/{name}/keys/expire", ID: "setTenantKeyExpiry", Since: "0.8.0",
 			Roles:  admincalls.Write | admincalls.Tenants,
+			Needs:  datastate.Damaged,
 			About:  "Give an API key a new expiry. A later expiry makes an expired key work again.",
 			Params: params,
 			Query:  admincalls.Strict,

@@ -47,9 +47,6 @@ type draft struct {
 
 // commit puts a change on disk and into use, and then waits for other nodes if its options ask for that.
 func (s *Store) commit(ctx context.Context, c change) (warnings []string, wait *api.TenantWait, err error) {
-	if err := s.File.AwaitStart(); err != nil {
-		return nil, nil, saved.Problem("tenants", err)
-	}
 	if older := s.cfg.OlderNodes(); len(older) > 0 && !c.isRestriction {
 		return nil, nil, api.NewProblem(http.StatusConflict,
 			"nothing was changed, because these nodes run meshgw 0.6.0 or older: %s. Upgrade or remove them first",

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -19,9 +18,6 @@ const revokedCursor = "revoked:"
 // ExportTenants implements admin.Tenants. Each page can be imported as it is. The revocations come last, so that an
 // export also has those that were made after it had read their keys.
 func (s *Store) ExportTenants(after string) (api.TenantBatch, error) {
-	if err := s.File.AwaitStart(); err != nil {
-		return api.TenantBatch{}, saved.Problem("tenants", err)
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if after == "" || routetable.IsName(after) {

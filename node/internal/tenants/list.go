@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -14,9 +13,6 @@ const defaultPageSize = 100
 
 // ListTenants implements admin.Tenants.
 func (s *Store) ListTenants(q api.TenantQuery) (api.TenantPage, error) {
-	if err := s.File.AwaitStart(); err != nil {
-		return api.TenantPage{}, saved.Problem("tenants", err)
-	}
 	search := strings.ToLower(q.Search)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -40,9 +36,6 @@ func (s *Store) ListTenants(q api.TenantQuery) (api.TenantPage, error) {
 
 // Tenant implements admin.Tenants.
 func (s *Store) Tenant(name string) (api.Tenant, error) {
-	if err := s.File.AwaitStart(); err != nil {
-		return api.Tenant{}, saved.Problem("tenants", err)
-	}
 	tables := s.cfg.Tables()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,9 +48,6 @@ func (s *Store) Tenant(name string) (api.Tenant, error) {
 
 // RulesAfter returns up to limit tenants whose names come after a name, in order and as requests see them.
 func (s *Store) RulesAfter(name string, limit int) ([]*routetable.TenantRule, error) {
-	if err := s.File.AwaitStart(); err != nil {
-		return nil, saved.Problem("tenants", err)
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	names := s.index.namesAfter(name)

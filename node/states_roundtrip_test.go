@@ -1,0 +1,422 @@
+package node
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/rs/zerolog"
+	"google.golang.org/protobuf/encoding/protowire"
+	"pgregory.net/rapid"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/ban"
+	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/enroll"
+	"github.com/meshgw/meshgw/internal/state/endpointset"
+	"github.com/meshgw/meshgw/internal/state/owned"
+	"github.com/meshgw/meshgw/internal/state/retiredkeys"
+	"github.com/meshgw/meshgw/internal/state/rotating"
+	"github.com/meshgw/meshgw/internal/state/states"
+	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
+	"github.com/meshgw/meshgw/issuance"
+	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/node/health"
+	"github.com/meshgw/meshgw/node/internal/availability"
+	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/replica"
+	"github.com/meshgw/meshgw/trial"
+)
+
+// A generator makes the replicas of one state, and changes them.
+type generator struct {
+	// empty returns the empty replica of a node. If it is nil, emptyRows has the replica.
+	empty func(node testNode) states.Row
+	// write makes one random change, as the node would.
+	write func(t *rapid.T, node testNode, state states.State)
+}
+
+// testNode is a machine. Its replacement has the same name and another ID.
+type testNode struct{ name, id string }
+
+func TestWhateverAStateWritesAnEmptyReplicaReads(t *testing.T) {
+	t.Parallel()
+	cfg := configWithACME(t)
+	foundMesh(t, &cfg)
+	all := generators()
+	var rows []states.Row
+	whileRunning(t, cfg, func(n *Node) {
+		rows = n.States().Replicated()
+		all["node-keys"] = pinsGenerator(t, n, cfg)
+	})
+	for _, row := range rows {
+		t.Run(row.Name, func(t *testing.T) {
+			t.Parallel()
+			g, ok := all[row.Name]
+			if !ok {
+				t.Fatalf("add the state %s to generators", row.Name)
+			}
+			if row.Backup == states.BackedUp || g.empty == nil {
+				g.empty = fromEmptyRows(t, row.Name)
+			}
+			hasWritten := false
+			rapid.Check(t, func(t *rapid.T) { hasWritten = g.play(t) || hasWritten })
+			if !hasWritten {
+				t.Error("the generator has never changed the state")
+			}
+		})
+	}
+}
+
+func fromEmptyRows(t *testing.T, state string) func(testNode) states.Row {
+	t.Helper()
+	if emptyRows[state] == nil {
+		t.Fatalf("add the state %s to emptyRows", state)
+	}
+	return func(node testNode) states.Row { return emptyRows[state](node.name) }
+}
+
+// play lets nodes write, fetch from each other and lose their disks. It checks the round trip after each change.
+func (g generator) play(t *rapid.T) (hasWritten bool) {
+	nodes := []testNode{{"a", "a0"}, {"b", "b0"}}
+	rows := []states.Row{g.empty(nodes[0]), g.empty(nodes[1])}
+	anyNode := rapid.IntRange(0, len(nodes)-1)
+	replacements := 0
+	t.Repeat(map[string]func(*rapid.T){
+		"write": func(t *rapid.T) {
+			i := anyNode.Draw(t, "node")
+			before := rows[i].State.Digest()
+			g.write(t, nodes[i], rows[i].State)
+			hasWritten = hasWritten || !bytes.Equal(before, rows[i].State.Digest())
+			g.checkRoundTrip(t, rows[i])
+		},
+		"fetch": func(t *rapid.T) {
+			i := anyNode.Draw(t, "node")
+			fetchState(t, rows[i].State, rows[1-i].State, rows[i].State.Digest())
+			g.checkRoundTrip(t, rows[i])
+		},
+		"replace": func(t *rapid.T) {
+			i := anyNode.Draw(t, "node")
+			replacements++
+			nodes[i].id = fmt.Sprint(nodes[i].name, replacements)
+			rows[i] = g.empty(nodes[i])
+		},
+	})
+	return hasWritten
+}
+
+func (g generator) checkRoundTrip(t *rapid.T, row states.Row) {
+	reader := testNode{"reader", "reader0"}
+	fetched := g.empty(reader)
+	fetchState(t, fetched.State, row.State, nil)
+	if !bytes.Equal(digestOfEntries(fetched.State), digestOfEntries(row.State)) {
+		t.Fatal("a replica with the result of Delta(nil) has other entries")
+	}
+	fetched = g.empty(reader)
+	fetchState(t, fetched.State, row.State, fetched.State.Digest())
+	if !bytes.Equal(fetched.State.Digest(), row.State.Digest()) {
+		t.Fatal("a new node has another digest")
+	}
+	if row.File == nil && row.Snapshot == nil {
+		return
+	}
+	restored := g.empty(reader)
+	if err := restored.Load(row.TakeSnapshot().Data); err != nil {
+		t.Fatalf("load the snapshot: %v", err)
+	}
+	if !bytes.Equal(restored.State.Digest(), row.State.Digest()) {
+		t.Fatal("a restored node has another digest")
+	}
+}
+
+// digestOfEntries leaves out the seen writes of a tracked map, which only a peer with such a digest gets.
+func digestOfEntries(state states.State) []byte {
+	digest := state.Digest()
+	if crdt.IsShort(digest) {
+		_, _, size := protowire.ConsumeField(digest)
+		return digest[:size]
+	}
+	return digest
+}
+
+func fetchState(t *rapid.T, to, from states.State, digest []byte) {
+	delta, err := from.Delta(digest)
+	if err == nil && delta != nil {
+		err = to.Merge(delta)
+	}
+	mustSucceed(t, err)
+}
+
+func mustSucceed(t *rapid.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Few keys and values make the nodes write the same entries.
+var (
+	anyKey   = rapid.SampledFrom([]string{"x", "y"})
+	anyValue = rapid.IntRange(1, 2)
+)
+
+// generators has a generator for each replicated state.
+func generators() map[string]generator {
+	ofOwnedMap := generator{write: writeOwned(func(key string, value int) (string, owned.Value) {
+		return key, owned.Value{Content: fmt.Append(nil, value)}
+	})}
+	return map[string]generator{
+		routesState:       {write: writeRoutes},
+		limitsState:       {write: writeUsage},
+		bansState:         {write: writeBan},
+		endpointSetsState: {write: writeOwned(endpointSetEntry)},
+		secretsState:      ofOwnedMap,
+		tenantsState:      ofOwnedMap,
+		"maintenance":     ofOwnedMap,
+		"region-drains":   ofOwnedMap,
+		"cache-purges":    ofOwnedMap,
+		certificatesState: {write: writeCertificate},
+		"on-demand":       {write: writePlain},
+		"logouts":         {write: writeDated},
+		"login-keys":      {write: writeDated},
+		ticketKeysState: {write: writeDated, empty: func(testNode) states.Row {
+			return rotating.New(rotating.Config{Lifetime: time.Hour, Now: time.Now}).Row()
+		}},
+		"retired-keys": {write: writeRetiredKey, empty: func(testNode) states.Row { return newRetiredKeys().Row() }},
+		rotationState: {write: writePlain, empty: func(testNode) states.Row {
+			return states.Row{State: availability.NewRotation().Requests()}
+		}},
+		nodesState: {write: writeReport, empty: func(node testNode) states.Row {
+			return states.Row{State: roster.New(node.id, 1)}
+		}},
+		healthState: {write: writeHealth, empty: func(node testNode) states.Row {
+			return states.Row{State: health.New(node.id, 1, "eu")}
+		}},
+		trialsState: {write: writeTrial, empty: func(node testNode) states.Row {
+			return states.Row{State: trial.NewSet(node.id, 1)}
+		}},
+	}
+}
+
+// as returns the state with its concrete type.
+func as[T any](t *rapid.T, state states.State) T {
+	concrete, ok := state.(T)
+	if !ok {
+		t.Fatalf("the state has the type %T", state)
+	}
+	return concrete
+}
+
+func writeRoutes(t *rapid.T, _ testNode, state states.State) {
+	store := as[*replica.Store](t, state)
+	name := anyKey.Draw(t, "route")
+	edit := replica.Edit{Spec: &routetable.Spec{}, At: time.Now()}
+	if rapid.Bool().Draw(t, "deletes") {
+		edit.Delete = []string{"route/" + name}
+	} else {
+		edit.Spec.Routes = []routetable.Route{{
+			Name:    name,
+			Match:   []routetable.Match{{PathPrefix: "/" + name}},
+			Respond: &routetable.Respond{Status: 200 + anyValue.Draw(t, "status")},
+		}}
+	}
+	if prepared, err := store.Prepare(edit); err == nil { // a missing route cannot be deleted
+		mustSucceed(t, store.Commit(prepared))
+	}
+}
+
+func writeUsage(t *rapid.T, node testNode, state states.State) {
+	monthly := &quota.Limit{Name: "calls", Monthly: true}
+	as[*limits.State](t, state).AddRecords([]quota.Record{{
+		Key:         new(quota.Secret).KeyAt(monthly, []byte(anyKey.Draw(t, "tenant")), time.Now()),
+		Limit:       monthly.RecordID(),
+		Home:        limits.NodeID(node.id),
+		Incarnation: 1,
+		Monthly:     true,
+		Charged:     int64(rapid.IntRange(1, 1000).Draw(t, "charged")),
+		At:          time.Now().Truncate(time.Second),
+	}})
+}
+
+func writeBan(t *rapid.T, node testNode, state states.State) {
+	now := time.Now()
+	list := ban.NewList() // only a node with a disk can prepare its own changes
+	if entries, _ := state.Delta(nil); entries != nil {
+		mustSucceed(t, list.Merge(now, entries))
+	}
+	network := netip.MustParsePrefix(fmt.Sprintf("192.0.2.%d/32", anyValue.Draw(t, "address")))
+	_, change := list.PrepareRemove(now, network)
+	if change == nil || rapid.Bool().Draw(t, "renews") {
+		var err error
+		change, err = list.PreparePut(now, ban.Ban{Prefix: network, For: time.Hour, Left: time.Hour, Node: node.name, At: now})
+		mustSucceed(t, err)
+	}
+	mustSucceed(t, state.Merge(change))
+}
+
+func endpointSetEntry(key string, value int) (string, owned.Value) {
+	address := endpointset.Address{Host: fmt.Sprint("host", value), Port: 80}
+	name, v, _ := endpointset.Entry(key, endpointset.Part{Region: "eu", Addresses: []endpointset.Address{address}})
+	return name, v
+}
+
+// writeOwned returns the write of a saved.Map.
+func writeOwned(entry func(key string, value int) (string, owned.Value)) func(*rapid.T, testNode, states.State) {
+	return func(t *rapid.T, _ testNode, state states.State) {
+		values := as[interface{ Values() *owned.Map }](t, state).Values()
+		key, value := entry(anyKey.Draw(t, "key"), anyValue.Draw(t, "value"))
+		change := values.PrepareClear(time.Now(), key)
+		if rapid.Bool().Draw(t, "puts") {
+			change = values.PrepareSet(time.Now(), key, value.Content)
+		}
+		mustSucceed(t, state.Merge(change))
+	}
+}
+
+// writePlain is the write of a state that embeds a crdt.Map.
+func writePlain(t *rapid.T, _ testNode, state states.State) {
+	entries := as[interface {
+		Put(key string, floor uint64, value []byte) bool
+		Delete(key string)
+	}](t, state)
+	if key := anyKey.Draw(t, "key"); rapid.Bool().Draw(t, "puts") {
+		entries.Put(key, 0, fmt.Appendf(nil, `{"id":%d}`, anyValue.Draw(t, "value")))
+	} else {
+		entries.Delete(key)
+	}
+}
+
+// writeDated is the write of a state whose versions are times.
+func writeDated(t *rapid.T, _ testNode, state states.State) {
+	entry := crdt.Entry{
+		Key:     fmt.Sprintf("%-12s", anyKey.Draw(t, "key")),
+		Version: uint64(time.Now().UnixMilli()),
+		Value:   bytes.Repeat([]byte{byte(anyValue.Draw(t, "value"))}, 32),
+	}
+	mustSucceed(t, state.Merge(entry.Append(nil)))
+}
+
+func writeCertificate(t *rapid.T, node testNode, state states.State) {
+	store := as[*issuance.Store](t, state)
+	name := anyKey.Draw(t, "name") + ".example"
+	now := time.Now()
+	end := now.Add(time.Hour)
+	switch rapid.IntRange(0, 3).Draw(t, "change") {
+	case 0:
+		store.SetAccount("account-of-" + node.id)
+	case 1:
+		life := issuance.Life{From: now, Until: end, Renew: end, Ordered: now}
+		store.Succeed(node.name, name, issuance.Certificate{Life: life})
+	case 2:
+		store.SetRevoked(now, name, issuance.Replaced{At: now}, "")
+	default:
+		store.ForgetReplaced()
+	}
+}
+
+func newRetiredKeys() *retiredkeys.List {
+	return retiredkeys.New(retiredkeys.Config{Now: time.Now, Push: func(string) {}})
+}
+
+func writeRetiredKey(t *rapid.T, _ testNode, state states.State) {
+	list := newRetiredKeys()
+	key := bytes.Repeat([]byte(anyKey.Draw(t, "key")), 32)
+	list.Retire(key)
+	if rapid.Bool().Draw(t, "reinstates") {
+		list.Reinstate(key)
+	}
+	fetchState(t, state, list.Row().State, nil)
+}
+
+func writeReport(t *rapid.T, node testNode, state states.State) {
+	reports := as[*roster.Roster](t, state)
+	if all := reports.Nodes(); len(all) > 0 && rapid.Bool().Draw(t, "deletes") {
+		reports.Delete(all[0].ID)
+		return
+	}
+	reports.SetSelf(roster.Node{ID: node.id, Incarnation: 1, Name: node.name, Weight: anyValue.Draw(t, "weight")})
+}
+
+func writeHealth(t *rapid.T, _ testNode, state states.State) {
+	reports := as[*health.State](t, state)
+	upstream := anyKey.Draw(t, "upstream")
+	if rapid.Bool().Draw(t, "is a verdict") {
+		reports.SetVerdicts([]failover.Verdict{{Upstream: upstream, URL: "http://service", Open: true}})
+	} else {
+		reports.SetLoads([]failover.Load{{Upstream: upstream, Demand: float64(anyValue.Draw(t, "demand"))}})
+	}
+}
+
+func writeTrial(t *rapid.T, node testNode, state states.State) {
+	set := as[*trial.Set](t, state)
+	next := &trial.Trial{
+		Number:  uint64(anyValue.Draw(t, "number")),
+		Node:    node.name,
+		Seed:    "0123456789abcdef0123456789abcdef",
+		Changes: []trial.Change{{Kind: "route", Name: "x", Before: "1"}},
+		Steps:   []trial.Share{1},
+	}
+	switch rapid.IntRange(0, 2).Draw(t, "change") {
+	case 0:
+		mustSucceed(t, set.Begin(next))
+	case 1:
+		set.SetNodeState(next.Ref(), trial.NodeState{Node: node.name, Holds: true})
+	default:
+		set.Forget(next.Ref())
+	}
+}
+
+// pinsGenerator lets machines join a running node. A replica accepts only the pins that a pinned node has signed, so
+// the empty replica has the founder's pin, as it has after "meshgw join".
+func pinsGenerator(t *testing.T, n *Node, cfg config.Config) generator {
+	t.Helper()
+	rows := n.States().Replicated()
+	row := rows[slices.IndexFunc(rows, func(row states.Row) bool { return row.Name == "node-keys" })]
+	founded := row.TakeSnapshot().Data
+	var joins [][]byte
+	for _, name := range []string{"x", "y"} {
+		joinMachine(t, n, name)
+		joins = append(joins, entriesOf(t, row))
+	}
+	return generator{
+		empty: func(testNode) states.Row {
+			enrollment, err := enroll.New(&cfg, time.Now, zerolog.Nop())
+			if err != nil {
+				panic(err)
+			}
+			empty := enrollment.Feature().States[0]
+			if err := empty.Load(founded); err != nil {
+				panic(err)
+			}
+			return empty
+		},
+		write: func(t *rapid.T, _ testNode, state states.State) {
+			mustSucceed(t, state.Merge(joins[rapid.IntRange(0, len(joins)-1).Draw(t, "join")]))
+		},
+	}
+}
+
+// joinMachine has a running node pin the keys of a machine, which never starts.
+func joinMachine(t *testing.T, n *Node, name string) {
+	t.Helper()
+	var invitation api.Invitation
+	answer := askNode(t, n.addresses.All().Admin+"/v1/features/enrollment/invite", "{}")
+	answerErr := json.Unmarshal([]byte(answer), &invitation)
+	token, tokenErr := enroll.ParseToken(invitation.Token)
+	id, idErr := enroll.NewIdentity()
+	if err := errors.Join(answerErr, tokenErr, idErr); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := enroll.Redeem(t.Context(), enroll.DialTCP, token, name, id); err != nil {
+		t.Fatal(err)
+	}
+}
