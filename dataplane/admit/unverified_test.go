@@ -123,6 +123,20 @@ routes:
 	p.expectPassed(true, "key-acme", "/underscore", "api_key: key-acme", "Api-Key: forged")
 }
 
+func TestAnotherSpellingOfAPassedParameterIsRemoved(t *testing.T) {
+	p := startPlatform(t, `
+routes:
+  - {name: passed, upstream: api, plans: pro, auth: [{api_key: {query: api_key, pass_query: true}}]}
+  - {name: hidden, match: {path: /hidden}, upstream: api, plans: pro, auth: [{api_key: {query: api_key}}]}`)
+	for _, name := range []string{"[api_key]", "%5Bapi_key%5D", "api_key[0]", "api.key", "+api_key", "api_key%00x", "API_KEY"} {
+		p.expectPassed(false, "forged", "/?"+name+"=forged", "x-api-key: key-acme")
+		p.expectPassed(true, "/?api_key=key-acme", "/?"+name+"=forged&api_key=key-acme")
+	}
+	for _, target := range []string{"/?api_key_id=kept", "/?filter[api_key]=kept", "/hidden?api_key[]=kept"} {
+		p.expectPassed(true, "kept", target, "x-api-key: key-acme")
+	}
+}
+
 func TestACredentialThatCannotBeCheckedIsRemoved(t *testing.T) {
 	p := startPlatform(t, `
 routes:
