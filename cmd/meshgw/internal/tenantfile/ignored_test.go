@@ -38,3 +38,22 @@ func TestAnIgnoredCellIsRejectedOnlyIfItsRowWouldGetAccess(t *testing.T) {
 		}
 	}
 }
+
+func TestACancellationInABillingColumnIsNotIgnored(t *testing.T) {
+	for _, c := range []struct{ header, paying, gone string }{
+		{"stripe_status", "active", "unpaid"},
+		{"stripe_status", "trialing", "incomplete_expired"},
+		{"billing_suspended", "false", "true"},
+		{"plan_cancelled_at", "", "2024-01-31"},
+	} {
+		text := fmt.Sprintf("tenant,key,billing_state,%s\non,k1,CA,%s\noff,k2,NY,%s\n", c.header, c.paying, c.gone)
+		_, err := tenantfile.Read([]byte(text), tenantfile.Options{})
+		if got := fmt.Sprint(err); !strings.HasPrefix(got, "row 3: tenant off: "+c.header+": this may take access away") {
+			t.Errorf("%s: got the error %s", c.header, got)
+		}
+		got := content(read(t, text, tenantfile.Options{Columns: map[string]string{"suspended": c.header}}))
+		if got.Tenants[0].Suspended || !got.Tenants[1].Suspended {
+			t.Errorf("%s: got %+v, want only the second tenant suspended", c.header, got.Tenants)
+		}
+	}
+}

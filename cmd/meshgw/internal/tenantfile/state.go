@@ -6,12 +6,14 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
 // Other systems say in many ways that a key or a customer has no access. These patterns match folded texts.
 const (
 	tenantWords  = `user|account|tenant|customer|subscription|org|organization`
+	billingWords = `billing|stripe|plan|membership`
 	subjectWords = `^(is|date|api|key|token|access|client|app|license|` + tenantWords + `)*`
 	suffixWords  = `(at|on|date|time|timestamp|utc|flag)*$`
 	enabledWords = `(active|enabled|valid)`
@@ -25,14 +27,25 @@ const (
 
 var (
 	enabledHeader  = regexp.MustCompile(subjectWords + enabledWords + `(flag)?$`)
-	disabledHeader = regexp.MustCompile(subjectWords + disabledWords + suffixWords)
+	disabledHeader = regexp.MustCompile(subjectWords + `(` + billingWords + `)*` + disabledWords + suffixWords)
 	statusHeader   = regexp.MustCompile(subjectWords + `(status|state)$`)
 	expiryHeader   = regexp.MustCompile(subjectWords + expiryWords + suffixWords)
-	tenantHeader   = regexp.MustCompile(`suspen|` + tenantWords)
+	tenantHeader   = regexp.MustCompile(`suspen|` + tenantWords + `|` + billingWords)
 	keyHeader      = regexp.MustCompile(`key|token`)
 
 	enabledStatus  = regexp.MustCompile(`^(` + enabledWords + `|live|ok|approved|paid|trial|trialing)$`)
-	disabledStatus = regexp.MustCompile(`^` + disabledWords + `$`)
+	disabledStatus = regexp.MustCompile(`^(` + disabledWords + `|unpaid|incompleteexpired|churned)$`)
+)
+
+// These patterns find the words of a header, and match them in lower case.
+var (
+	headerWord   = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+`)
+	allowingWord = regexp.MustCompile(
+		`^(` + enabledWords + `|activated|access|allowed|approved|paid|paying|subscribed)$`,
+	)
+	denyingWord = regexp.MustCompile(
+		`^(` + disabledWords + `|no|non|not|ban|block|deny|denied|disable|lock|revoke|suspend)$`,
+	)
 )
 
 // maxZoneOffset is more than a local time that is read as UTC can be ahead.
@@ -44,6 +57,7 @@ type stateColumn struct {
 	header   string
 
 	isInverted bool // true means that access is allowed, as in is_active
+	isUnclear  bool // true may mean that access is allowed, as in billing_active
 	isStatus   bool // the cells are words such as active and revoked
 	isOfTenant bool // the header says that the column is not about a key
 }
@@ -54,9 +68,19 @@ func newStateColumn(headers []string, position int) stateColumn {
 		position:   position,
 		header:     header,
 		isInverted: enabledHeader.MatchString(fold(header)),
+		isUnclear:  mayAllow(header),
 		isStatus:   statusHeader.MatchString(fold(header)),
 		isOfTenant: tenantHeader.MatchString(fold(header)) && !keyHeader.MatchString(fold(header)),
 	}
+}
+
+// mayAllow reports whether a header has a word that allows access, and no word that denies it.
+func mayAllow(header string) bool {
+	words := headerWord.FindAllString(header, -1)
+	for i := range words {
+		words[i] = strings.ToLower(words[i])
+	}
+	return slices.ContainsFunc(words, allowingWord.MatchString) && !slices.ContainsFunc(words, denyingWord.MatchString)
 }
 
 // findStateColumns finds the columns of revoked and suspended, and sorts the unused columns by what their headers
@@ -101,6 +125,10 @@ func (c stateColumn) read(text string, times *timeReader) (isDisabled bool, at t
 	}
 	isSet, at, err := times.readFlag(text)
 	if !c.isInverted {
+		if c.isUnclear && err == nil && at.IsZero() {
+			return false, at, errors.New("the header does not say whether true gives access or takes it away: " +
+				"rename the column to active or disabled")
+		}
 		return isSet, at, err
 	}
 	if err != nil || !at.IsZero() {

@@ -102,3 +102,19 @@ func TestARowWhoseAccessIsUnclearIsRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestAFlagThatMayGiveAccessIsNotReadAsTakingItAway(t *testing.T) {
+	for header, isRejected := range map[string]bool{
+		"billing_active": true, "hasAccess": true, "IS_PAYING": true, "login_active": true,
+		"is_active": false, "no_access": false, "suspension_active": false, "billing_inactive": false, "frozen": false,
+	} {
+		for _, field := range []string{"suspended", "revoked"} {
+			text := "tenant,key," + header + "\na,k1,true\nb,k2,false\n"
+			_, err := tenantfile.Read([]byte(text), tenantfile.Options{Columns: map[string]string{field: header}})
+			asksForName := err != nil && strings.Contains(err.Error(), "rename the column to active or disabled")
+			if asksForName != isRejected || (err != nil) != isRejected {
+				t.Errorf("%s=%s: got the error %v, want a rejection: %t", field, header, err, isRejected)
+			}
+		}
+	}
+}
