@@ -122,27 +122,36 @@ func TestRevoltsRedirectsKeepTheirPrefix(t *testing.T) {
 func TestDiscourseDecidesAboutDownloadsAndItsErrorsAreNotCached(t *testing.T) {
 	t.Parallel()
 	const public = "/var/www/discourse/public"
+	const image = "/uploads/default/original/1X/a.png"
 	s := serve(t, "Discourse", "forum.example.com", func(w http.ResponseWriter, r *http.Request) {
 		path := strings.TrimPrefix(r.URL.Path, "/127.0.0.1")
 		switch {
 		case path == "/plugins/made.js", path == "/latest":
 			fmt.Fprint(w, "page", r.Header.Get("X-Sendfile-Type"), r.Header.Get("X-Accel-Mapping"), ".")
+		case path == "/uploads/short-url/a.png" && r.Header.Get("Cookie") == "admin":
+			w.Header().Set("Cache-Control", "private")
+			fmt.Fprint(w, "image")
+		case path == "/uploads/short-url/a.png":
+			w.Header().Set("Location", "/login")
+			w.WriteHeader(http.StatusFound)
 		case r.Header.Get("Cookie") == "admin": // as Rack::Sendfile does
 			from, to, _ := strings.Cut(r.Header.Get("X-Accel-Mapping"), "=")
 			w.Header().Set(r.Header.Get("X-Sendfile-Type"), strings.Replace(public+strings.TrimPrefix(path, "/admin"), from, to, 1))
 		default:
 			w.WriteHeader(http.StatusNotFound)
 		}
-	}, public+"/assets/a.js", public+"/uploads/a.png", public+"/uploads/a.pdf", public+"/backups/a.tar.gz")
+	}, public+"/assets/a.js", public+image, public+"/uploads/a.pdf", public+"/backups/a.tar.gz")
 	const year = "max-age=31536000"
 	forged := []string{"X-Sendfile-Type: X-Accel-Redirect", "X-Accel-Mapping: /=/downloads/"}
 	admin := append([]string{"Cookie: admin"}, forged...)
 	s.expect("/latest", forged, "body page.", "!"+year)
 	s.expect("/assets/a.js", nil, "body "+public+"/assets/a.js", year)
-	s.expect("/uploads/a.png", nil, "body "+public+"/uploads/a.png", year)
+	s.expect(image, nil, "body "+public+image, year)
 	s.expect("/plugins/made.js", forged, "body page.", year)
 	s.expect("/assets/missing.js", nil, "status 404", "!"+year)
 	s.expect("/uploads/a.pdf", admin, "body "+public+"/uploads/a.pdf", "private")
+	s.expect("/uploads/short-url/a.png", admin, "body image", "private", "!"+year)
+	s.expect("/uploads/short-url/a.png", nil, "status 302", "!"+year)
 	s.expect("/admin/backups/a.tar.gz", admin, "body "+public+"/backups/a.tar.gz", "private")
 	for _, target := range []string{"/uploads/a.pdf", "/backups/a.tar.gz", "/admin/backups/a.tar.gz", "/downloads/backups/a.tar.gz"} {
 		s.expect(target, nil, "status 404")
