@@ -132,3 +132,36 @@ routes:
 		t.Errorf("a client that is no trusted proxy got %d", got)
 	}
 }
+
+func TestIgnoredPartsOfAPathSkipNoProtectionBehindAProxyThatEndsTLS(t *testing.T) {
+	t.Parallel()
+	g := behindBalancer(t, proxytest.Config{Routes: `
+upstreams: [{name: up, endpoints: ["${SERVICE}"]}]
+routes:
+  - {name: to-https, hosts: [guarded.test], precedence: 10, listeners: [http], redirect: {scheme: https}}
+  - {name: site, hosts: [guarded.test], listeners: [https], upstream: up}
+  - {name: admin, hosts: [guarded.test], match: [{path_prefix: /admin}], allow: [192.0.2.0/24], upstream: up}
+  - name: public
+    hosts: [excluded.test]
+    listeners: [https]
+    match: [{path_prefix: /, exclude: [{path_prefix: /admin}]}]
+    upstream: up
+`})
+	for _, c := range []struct {
+		host, path string
+		status     int
+	}{
+		{"guarded.test", "/shop;x", 200},
+		{"guarded.test", "/admin/users", 403},
+		{"guarded.test", "/admin;x/users", 403},
+		{"guarded.test", "/admin%0A", 400},
+		{"excluded.test", "/shop;x", 200},
+		{"excluded.test", "/admin/users", 404},
+		{"excluded.test", "/admin;x/users", 400},
+		{"excluded.test", "/admin%0A", 400},
+	} {
+		if got := g.Get(c.path, "Host: "+c.host, "X-Forwarded-Proto: https").Status; got != c.status {
+			t.Errorf("%s%s: got %d, want %d", c.host, c.path, got, c.status)
+		}
+	}
+}

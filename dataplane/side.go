@@ -145,7 +145,7 @@ func withholdQueryKeys(from *exchange.Exchange, parts []*subrequest) {
 func (p *subrequest) findRule(from *exchange.Exchange) *routetable.Rule {
 	x := &p.x
 	x.Client = from.Client
-	hit, _ := from.Table.Compiled.Match(&routetable.Request{
+	return from.Table.Compiled.RuleBehindRedirect(&routetable.Request{
 		Listener: from.Scratch.Match.Listener, // differs from x.Listener if a proxy has ended TLS
 		HTTPS:    from.HTTPS,
 		Method:   x.Method,
@@ -153,7 +153,6 @@ func (p *subrequest) findRule(from *exchange.Exchange) *routetable.Rule {
 		Path:     x.Path,
 		Fields:   &x.Scratch.View,
 	})
-	return hit.Rule
 }
 
 // forward sends a request that skips Server.handle to its upstream, and lets receive read the response or the error.

@@ -52,15 +52,24 @@ type Hit struct {
 // If a proxy has ended TLS, the request is first matched as if it had arrived on the listener https. The route that wins
 // there serves it if that route lists https but not http.
 func (t *Table) Match(r *Request) (Hit, bool) {
-	if r.HTTPS && t.hasHTTPSOnlyRules && r.Listener == "http" {
-		secure := r.forMatch()
-		secure.Listener = "https"
-		if rule, prefix := t.index.Find(secure); rule != nil && rule.isHTTPSOnly() {
+	if t.hasHTTPSOnlyRules && r.isHTTPSAtProxy() {
+		if rule, prefix := t.index.Find(r.forMatchOnHTTPS()); rule != nil && rule.isHTTPSOnly() {
 			return Hit{rule, prefix}, true
 		}
 	}
 	rule, prefix := t.index.Find(r.forMatch())
 	return Hit{rule, prefix}, rule != nil
+}
+
+// RuleBehindRedirect returns the rule whose guards and credentials apply to r, or nil. It is the rule of Match, except
+// that a request skips a redirect on the listener http if a proxy has ended TLS.
+func (t *Table) RuleBehindRedirect(r *Request) *Rule {
+	hit, ok := t.Match(r)
+	if !ok || hit.Rule.Redirect == nil || !r.isHTTPSAtProxy() {
+		return hit.Rule
+	}
+	rule, _ := t.index.Find(r.forMatchOnHTTPS())
+	return rule
 }
 
 // isHTTPSOnly reports whether the route lists the listener https, but not the listener http.
@@ -70,6 +79,16 @@ func (r *Rule) isHTTPSOnly() bool {
 
 func (r *Request) forMatch() *match.Request {
 	return &match.Request{Listener: r.Listener, Method: r.Method, Host: r.Host, Path: r.Path, Fields: r.Fields}
+}
+
+// isHTTPSAtProxy reports whether a proxy has ended TLS, so that the routes of both standard listeners can serve r.
+func (r *Request) isHTTPSAtProxy() bool { return r.HTTPS && r.Listener == "http" }
+
+// forMatchOnHTTPS is forMatch for the same request on the listener https.
+func (r *Request) forMatchOnHTTPS() *match.Request {
+	secure := r.forMatch()
+	secure.Listener = "https"
+	return secure
 }
 
 // older orders rules whose matches are equally specific, and returns the reason.

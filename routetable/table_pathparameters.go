@@ -29,8 +29,8 @@ func (t *Table) ProtectedPath(r *Request, rule *Rule) (path []byte, canHandOver 
 	if hasBreak {
 		bare.Path = bytes.TrimSuffix(bare.Path, []byte("%0A"))
 	}
-	hit, ok := t.Match(&bare)
-	other := hit.Rule
+	other := t.RuleBehindRedirect(&bare)
+	ok := other != nil
 	if other == rule || slices.ContainsFunc(rule.Spec.Match, namesSemicolon) {
 		return nil, false
 	}

@@ -75,8 +75,7 @@ func (m *Matcher) routingIn(x *exchange.Exchange, p *live.Table) routing {
 	case canHandOver:
 		bare := x.Scratch.Match
 		bare.Path = path
-		hit, _ = p.Compiled.Match(&bare)
-		return routing{rule: hit.Rule}
+		return routing{rule: p.Compiled.RuleBehindRedirect(&bare)}
 	}
 	return routing{rejected: true}
 }

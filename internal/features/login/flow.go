@@ -91,14 +91,8 @@ func methodFor(x *exchange.Exchange, methods []*method, route, path string) *met
 		Path:     routedPath(x, path),
 		Fields:   &x.Scratch.View,
 	}
-	hit, ok := x.Table.Compiled.Match(&request)
-	isHTTPSAtProxy := x.HTTPS && x.Listener == "http"
-	if ok && isHTTPSAtProxy && hit.Rule.Redirect != nil {
-		request.Listener = "https" // such a request skips the redirect to HTTPS
-		hit, ok = x.Table.Compiled.Match(&request)
-	}
-	if ok {
-		names = append(names, hit.Rule.Name)
+	if rule := x.Table.Compiled.RuleBehindRedirect(&request); rule != nil {
+		names = append(names, rule.Name)
 	}
 	for _, name := range names {
 		if at := slices.IndexFunc(methods, func(m *method) bool { return m.rule.Name == name }); at >= 0 {
