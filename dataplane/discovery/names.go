@@ -127,8 +127,12 @@ func (n *names[T]) start(name string) <-chan struct{} {
 		case <-n.cancelled:
 			return
 		}
-		f := n.find(name, source, func(partial finding[T]) { store(partial, false) })
-		<-n.slots
+		freeSlot := sync.OnceFunc(func() { <-n.slots })
+		f := n.find(name, source, func(partial finding[T]) {
+			freeSlot() // otherwise a server that ignores AAAA would keep the other names waiting for its timeouts
+			store(partial, false)
+		})
+		freeSlot()
 		store(f, true)
 	})
 	return stored

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/rs/zerolog"
 )
 
 // The numbers of the records in these tests.
@@ -179,6 +180,27 @@ func TestANameIsFollowedWhereAAAAIsNeverAnswered(t *testing.T) {
 		z.set(searchList[3], dns.TypeA, entry{behaviour: hasRecord, record: 2})
 		if got := current.after(90 * time.Second); got != "10.0.0.2" {
 			t.Errorf("got %q after the name has moved to another search domain", got)
+		}
+	})
+}
+
+func TestManyNamesAreFoundQuicklyWhereAAAAIsNeverAnswered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		z := newZone()
+		wanted := map[string]bool{}
+		for i := range 200 {
+			name := fmt.Sprintf("service-%d.test.", i)
+			wanted[name] = true
+			z.set(name, dns.TypeA, entry{behaviour: hasRecord, record: 1})
+			z.set(name, dns.TypeAAAA, entry{behaviour: silence})
+		}
+		h := NewHosts(z.lookup(), zerolog.Nop(), spawnIn(t), func() {})
+		h.SetNames(wanted)
+		time.Sleep(time.Second)
+		for name := range wanted {
+			if len(h.Addresses(name)) == 0 {
+				t.Fatalf("%s has no address yet", name)
+			}
 		}
 	})
 }
