@@ -221,6 +221,8 @@ type RegionShare struct {
 	Reason  string `json:"reason,omitempty"`  // Why the region gets fewer requests than the health of its endpoints would allow.
 
 	Since time.Time `json:"since,omitzero"` // When the region began to count as failing. It is absent otherwise.
+
+	Full bool `json:"full,omitempty"` // Whether requests go elsewhere or are rejected because the region has no capacity for them.
 }
 
 // Endpoint is an endpoint of an upstream, as this node sees it.

@@ -149,6 +149,8 @@ type RegionShare struct {
 	Reason  string // why the region gets fewer requests than the state of its endpoints suggests; usually empty
 
 	Since time.Time // when the region began to count as failing; zero unless it is failing
+
+	Full bool // requests go elsewhere or are rejected because the region has no capacity for them
 }
 
 // RegionSplits returns the current split of each upstream.
@@ -156,15 +158,16 @@ func (s *Server) RegionSplits() []RegionSplit {
 	var all []RegionSplit
 	for _, u := range s.table.Load().Upstreams {
 		plan := u.RegionPlan.Load()
-		split := RegionSplit{Upstream: u.Name, Refused: plan.Split.Refused}
+		split := RegionSplit{Upstream: u.Name, Refused: plan.RejectedShare()}
 		for i, r := range plan.Regions {
 			split.Regions = append(split.Regions, RegionShare{
 				Region:  r.Region,
-				Share:   plan.Share(i),
+				Share:   plan.ActualShare(i),
 				Room:    r.FreeCapacity,
 				Failing: r.Judgement.Fault != failover.NoFault,
 				Reason:  r.Reason(),
 				Since:   r.FailingSince().UTC(),
+				Full:    r.IsFull,
 			})
 		}
 		all = append(all, split)

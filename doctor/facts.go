@@ -101,6 +101,7 @@ type Upstream struct {
 	Alone   string         `json:"alone,omitempty"` // reason why it cannot fail over
 
 	Failing []api.RegionShare `json:"failing,omitempty"` // the regions that fail their requests
+	Full    []string          `json:"full,omitempty"`    // the regions that have no capacity for more requests
 
 	Unchecked bool `json:"unchecked,omitempty"` // the upstream has several endpoints and no health check
 	TCP       bool `json:"tcp,omitempty"`       // the upstream gets connections instead of requests

@@ -58,9 +58,10 @@ type upstreamReports struct {
 	out     groups[unhealthyEndpoint]
 	causes  map[unhealthyEndpoint][]endpointCause // different ones only
 	refused groups[string]
-	share   map[string]float64 // share of rejected requests by upstream
-	alone   groups[[2]string]  // upstream and reason
-	regions map[string]string  // by node
+	share   map[string]float64  // share of rejected requests by upstream
+	full    map[string][]string // the regions without capacity, by upstream
+	alone   groups[[2]string]   // upstream and reason
+	regions map[string]string   // by node
 }
 
 // collectUpstreams combines what the nodes report.
@@ -70,6 +71,7 @@ func (r Survey) collectUpstreams() *upstreamReports {
 		total:   map[place]int{},
 		bad:     map[place]map[string]bool{},
 		share:   map[string]float64{},
+		full:    map[string][]string{},
 		causes:  map[unhealthyEndpoint][]endpointCause{},
 		regions: map[string]string{},
 		tcp:     map[string]bool{},
@@ -91,6 +93,7 @@ func (r Survey) collectUpstreams() *upstreamReports {
 			if u.Refused > 0.005 {
 				all.refused.add(u.Name, a.Node, time.Time{})
 				all.share[u.Name] = max(all.share[u.Name], u.Refused)
+				all.full[u.Name] = append(all.full[u.Name], u.Full...)
 			}
 			if u.Alone != "" {
 				all.alone.add([2]string{u.Name, u.Alone}, a.Node, time.Time{})
@@ -174,7 +177,7 @@ func (all *upstreamReports) overloaded() (found []api.Finding) {
 		if all.isGone(name) {
 			continue
 		}
-		why := "no region has capacity for them"
+		why := "no region has capacity for them" + all.fullRegions(name)
 		if !all.serves(name) {
 			why = "it has no endpoints"
 		}
@@ -191,6 +194,18 @@ func (all *upstreamReports) overloaded() (found []api.Finding) {
 		})
 	}
 	return found
+}
+
+// fullRegions returns a clause that names the full regions of an upstream. It is empty if no node names any.
+func (all *upstreamReports) fullRegions(upstream string) string {
+	regions := slices.Compact(slices.Sorted(slices.Values(all.full[upstream])))
+	switch len(regions) {
+	case 0:
+		return ""
+	case 1:
+		return ": " + regions[0] + " is full"
+	}
+	return ": " + joinSome(regions) + " are full"
 }
 
 // isGone reports whether an upstream has endpoints, and none of them is in service.

@@ -38,3 +38,20 @@ func TestAFailingRegionIsReportedWithItsReason(t *testing.T) {
 		t.Errorf("got %q, want one finding with %q", found, want)
 	}
 }
+
+func TestRejectedRequestsAreReportedWithTheRegionsThatAreFull(t *testing.T) {
+	t.Parallel()
+	r := well()
+	r.Answers[0].Upstreams[0].Refused = 0.6
+	r.Answers[0].Upstreams[0].Full = []string{"us"}
+	var found []string
+	for _, c := range doctor.Diagnose(r).Checks {
+		for _, f := range c.Findings {
+			found = append(found, f.What)
+		}
+	}
+	const want = "60 % of the requests are rejected, because no region has capacity for them: us is full"
+	if len(found) != 1 || !strings.HasSuffix(found[0], want) {
+		t.Errorf("got %q, want one finding with %q", found, want)
+	}
+}

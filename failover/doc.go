@@ -10,7 +10,8 @@
 //
 // A RegionJudge decides by the results of real requests whether a whole region is failing. Each node
 // publishes the health of its own region as a Level in its Loads, and other nodes apply that level.
-// SplitByRegion moves requests away from a failing region, and moves fewer if they fail or wait long.
+// SplitByRegion moves requests away from a failing region. The caller has to keep moved requests
+// from overloading another region, because retries and last resorts do not follow the shares.
 //
 // An endpoint is judged only by its health check and by the outcomes of requests. A slow request counts
 // against the endpoint only when it exceeds a configured timeout.

@@ -81,12 +81,10 @@ type Judgement struct {
 	// and falls to 0 after the recovery.
 	Withheld float64
 
-	// Barred keeps all moved requests from the region. A RegionJudge never sets it, because SplitByRegion limits the
-	// moved requests by their results.
+	// Barred keeps all moved requests from the region. A RegionJudge never sets it.
 	Barred bool
 
-	hopeless uint64      // the clients whose moved requests all fail in the region, while those of others succeed
-	moved    movedSecond // the last complete second
+	hopeless uint64 // the clients whose moved requests all fail in the region, while those of others succeed
 }
 
 // IsHopeless reports whether a client's requests fail even after they were moved to the region. They cannot show that
@@ -98,7 +96,7 @@ func (j Judgement) IsHopeless(client uint64) bool { return j.hopeless&clientBit(
 // for concurrent use.
 type RegionJudge struct {
 	own   atomic.Pointer[evidence]
-	moved atomic.Pointer[movedResults]
+	moved atomic.Pointer[evidence]
 
 	sinceProbe atomic.Int64 // the requests that have asked to be a probe since the last probe
 	probedAt   atomic.Pointer[time.Time]
@@ -112,8 +110,7 @@ type RegionJudge struct {
 	recovery     tally     // the requests since a failing region last did badly, or since its verdict expired
 	isRecovering bool
 	// delay keeps requests away from the region for a while after it has recovered.
-	delay      penalty
-	lastSecond movedSecond
+	delay penalty
 }
 
 // A penalty is a time that doubles when its cause repeats.
@@ -147,11 +144,11 @@ func (j *RegionJudge) Record(now time.Time, client uint64, r Result) {
 	}
 }
 
-// RecordMoved counts a request that this node has moved to the region. Every kind of failure counts against
-// the region, and so does a long wait.
+// RecordMoved counts a request that this node has moved to the region, to find the hopeless clients. Long waits make no
+// client hopeless.
 func (j *RegionJudge) RecordMoved(client uint64, r Result) {
-	if r != ResultNone {
-		allocated(&j.moved).count(client, r)
+	if r != ResultNone && r != ResultSlow && r != ResultUnanswered {
+		allocated(&j.moved).count(client, r.increment())
 	}
 }
 
@@ -194,8 +191,9 @@ func (j *RegionJudge) Judge(now time.Time, s JudgeSettings) Judgement {
 		j.judgeOwn(now, own, s)
 	}
 	result := Judgement{Fault: j.fault, Withheld: j.withheld(now)}
-	result.hopeless = j.judgeMoved(now)
-	result.moved = j.lastSecond
+	if moved := j.moved.Load(); moved != nil {
+		result.hopeless = hopelessClients(now, moved)
+	}
 	return result
 }
 
@@ -315,22 +313,6 @@ func (j *RegionJudge) hasRecovered(now time.Time, own *evidence, batch tally, pe
 	}
 	hasSuccess := batch.requests > batch.failures
 	return hasSuccess && j.recovery.requests >= recoveryRequests && now.Sub(j.recovery.since) >= recoveryTime
-}
-
-// judgeMoved returns the hopeless clients, and replaces j.lastSecond once a second.
-func (j *RegionJudge) judgeMoved(now time.Time) (hopeless uint64) {
-	moved := j.moved.Load()
-	if moved != nil {
-		hopeless = moved.hopeless(now)
-	}
-	switch {
-	case now.Sub(j.lastSecond.endedAt) < time.Second:
-	case moved == nil:
-		j.lastSecond = movedSecond{endedAt: now}
-	default:
-		j.lastSecond = moved.endSecond(now, hopeless)
-	}
-	return hopeless
 }
 
 // withheld returns Judgement.Withheld. The caller holds j.mu.

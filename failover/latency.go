@@ -23,8 +23,8 @@ type TypicalLatency struct {
 	usual usualLatency // replaces p90 in FarExceeded once there are enough successful responses
 }
 
-// ObserveSuccess adds the latency of a successful response. isMoved says that the request may have been moved from a
-// failing region. Such a request counts only until the usual latency is known, because moved requests are judged by
+// ObserveSuccess adds the latency of a successful response. isMoved says that the request was moved from its
+// usual region. Such a request counts only until the usual latency is known, because moved requests are judged by
 // that latency, and must not raise it with the queue that they cause.
 func (l *TypicalLatency) ObserveSuccess(now time.Time, latency time.Duration, isMoved bool) {
 	if l.usual.get() == 0 {
@@ -53,6 +53,9 @@ func (l *TypicalLatency) Observe(latency time.Duration) {
 
 // P90 returns the estimate; 0 before the first response.
 func (l *TypicalLatency) P90() time.Duration { return time.Duration(l.p90.Load()) }
+
+// Usual returns the usual latency, which a queue does not raise. It is at least a quarter of a second.
+func (l *TypicalLatency) Usual() time.Duration { return max(firstBucket, l.usual.get()) }
 
 // FarExceeded reports whether a wait is much longer than responses usually take.
 func (l *TypicalLatency) FarExceeded(waited time.Duration) bool {

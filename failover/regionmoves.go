@@ -12,34 +12,12 @@ type Move struct {
 	Stuck bool // the region should lose requests, but no other region can take any
 	Probe bool // the region is failing and has lost its requests, so a few of them have to test it
 
-	Limited bool // the region would get more requests from other regions, but moved requests fail or wait long there
-}
-
-// updateLimits updates the limits in recoveries, and returns the largest share that may be moved to each region.
-func (s *RegionSplit) updateLimits(regions []Region, recoveries map[string]RegionRecovery) []float64 {
-	limits := make([]float64, len(regions))
-	for i, r := range regions {
-		h := recoveries[r.Name]
-		h.limit = h.limit.next(r.Judgement, s.usesOtherFailingRegion(regions, i))
-		recoveries[r.Name] = h
-		limits[i] = h.limit.share()
-	}
-	return limits
-}
-
-// usesOtherFailingRegion reports whether a failing region other than region i has a share.
-func (s *RegionSplit) usesOtherFailingRegion(regions []Region, i int) bool {
-	for j, r := range regions {
-		if j != i && r.Fault != NoFault && s.Shares[j] > rounding {
-			return true
-		}
-	}
-	return false
+	Limited bool // a copy of Region.Limited
 }
 
 // moveFromFailing moves requests from failing and recovering regions to the other regions. It works on the finished
 // split, so it rejects nothing: what fits nowhere else stays where it is.
-func (s *RegionSplit) moveFromFailing(regions []Region, effective []float64, demand Demand, limits []float64) {
+func (s *RegionSplit) moveFromFailing(regions []Region, effective []float64, demand Demand) {
 	earlier := 0.0
 	for i, r := range regions {
 		s.Moves[i].Probe = r.Fault != NoFault && effective[i] > 0 && earlier < 1-rounding
@@ -55,9 +33,9 @@ func (s *RegionSplit) moveFromFailing(regions []Region, effective []float64, dem
 			s.Wanted += excess * demand.Own
 		}
 		preferred := func(j int) float64 { return min(s.Levels[j], 1-regions[j].Withheld) }
-		left := s.move(regions, i, excess, demand, limits, preferred)
+		left := s.move(regions, i, excess, demand, preferred)
 		if r.Fault != NoFault { // a region that has just recovered is still better than a failing region
-			left = s.move(regions, i, left, demand, limits, func(j int) float64 { return effective[j] })
+			left = s.move(regions, i, left, demand, func(j int) float64 { return effective[j] })
 		}
 		if left == excess {
 			s.Wanted = wanted
@@ -73,11 +51,10 @@ func (s *RegionSplit) moveFromFailing(regions []Region, effective []float64, dem
 
 // move offers a share of region from to the other regions, in failover order. most returns the largest share that a
 // region may have afterwards. The result is the share that no region has taken.
-func (s *RegionSplit) move(
-	regions []Region, from int, left float64, demand Demand, limits []float64, most func(int) float64,
-) float64 {
+func (s *RegionSplit) move(regions []Region, from int, left float64, demand Demand, most func(int) float64) float64 {
 	for i, r := range regions {
-		isFull := i > 0 && r.Room <= 0
+		// A limited region is offered the requests of a failing region, but not those of a region that has recovered.
+		isFull := (i > 0 && r.Room <= 0) || (r.Limited && regions[from].Fault == NoFault)
 		if i == from || r.Fault != NoFault || r.Barred || isFull {
 			continue
 		}
@@ -86,10 +63,6 @@ func (s *RegionSplit) move(
 			limit = min(limit, s.capacityShare(r, demand))
 		}
 		more := limit - s.Shares[i]
-		if allowed := limits[i] - s.Moves[i].In; allowed < min(more, left)-rounding {
-			more = allowed
-			s.Moves[i].Limited = true
-		}
 		if more < rounding {
 			continue
 		}

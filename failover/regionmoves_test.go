@@ -138,3 +138,22 @@ func TestARegionHasTheLevelThatMostOfItsActiveNodesPublish(t *testing.T) {
 		}
 	}
 }
+
+func TestARecoveredRegionDoesNotWaitWhileTheOtherRegionIsLimited(t *testing.T) {
+	withheld := well("eu", 1)
+	withheld.Withheld = 1
+	for cause, tt := range map[string]struct{ before, after failover.Region }{
+		"unhealthy endpoints": {well("eu", 0), well("eu", 1)},
+		"errors":              {failing("eu"), withheld},
+	} {
+		for isLimited, want := range map[bool]float64{false: 0, true: 1} {
+			us := well("us", 1)
+			us.Limited = isLimited
+			during, recoveries := failover.SplitByRegion(start, own(100), []failover.Region{tt.before, us}, nil)
+			after, _ := failover.SplitByRegion(start.Add(time.Second), own(100), []failover.Region{tt.after, us}, recoveries)
+			if during.Shares[0] != 0 || after.Shares[0] != want {
+				t.Errorf("%s, limited %t: eu has the shares %v and then %v, want 0 and %v", cause, isLimited, during.Shares[0], after.Shares[0], want)
+			}
+		}
+	}
+}

@@ -48,6 +48,9 @@ type Region struct {
 	Answers bool
 	// Delayed is the share of requests that the region's own nodes keep from it after a recovery.
 	Delayed float64
+	// Limited is set while the region cannot take all the requests that this node moves there. A recovered region then
+	// gets its traffic back at once.
+	Limited bool
 	// Judgement is what the results of real requests say about the region.
 	Judgement
 }
@@ -69,8 +72,6 @@ type RegionRecovery struct {
 	From  float64   // Level when the recovery began
 	Since time.Time // when the recovery began; zero if there is none
 	New   bool      // the region has had no outage since its service appeared, so it gets traffic without delay
-
-	limit moveLimit
 }
 
 // RegionSplit says how the requests for an upstream are split between regions.
@@ -102,8 +103,7 @@ type RegionSplit struct {
 //     region serves the requests; no request is rejected because of it. A region whose
 //     service has just appeared gets its share at once.
 //   - Results: a region whose requests fail loses them to the other regions, as far as
-//     these can take them. A region gets fewer of them if they fail or wait long there.
-//     No request is rejected because of it: see Judgement.
+//     these can take them. No request is rejected because of it: see Judgement.
 func SplitByRegion(
 	now time.Time,
 	demand Demand,
@@ -128,7 +128,7 @@ func SplitByRegion(
 		} else {
 			h = h.next(now, effective[i], othersServe)
 		}
-		h.limit = recoveries[r.Name].limit
+		s.Moves[i].Limited = r.Limited
 		next[r.Name] = h
 		s.Levels[i] = h.Level
 		if othersServe { // the region's own delay runs at the same time as this node's, so they don't add up
@@ -143,7 +143,7 @@ func SplitByRegion(
 	}
 	left := s.splitByHealth(regions, s.Levels, demand)
 	s.Refused = max(0, s.spillOver(regions, effective, demand, left))
-	s.moveFromFailing(regions, effective, demand, s.updateLimits(regions, next))
+	s.moveFromFailing(regions, effective, demand)
 	return s, next
 }
 
@@ -189,7 +189,7 @@ func effectiveHealth(regions []Region) []float64 {
 func otherRegionServes(regions []Region, effective []float64, recoveries map[string]RegionRecovery, i int) bool {
 	for j, r := range regions {
 		h := recoveries[r.Name]
-		hasRoom := j == 0 || r.Room > 0
+		hasRoom := (j == 0 || r.Room > 0) && !r.Limited
 		isUsable := effective[j] > 0 && hasRoom && r.Fault == NoFault
 		isHeld := (h.Seen && h.Level == 0) || r.Delayed >= 1
 		if j != i && isUsable && !isHeld {

@@ -177,10 +177,17 @@ func unhealthyUpstreams(all []api.Upstream, table *routetable.Table, closed []do
 			sick.TCP = service.Protocol == routetable.TCP
 			// The usual check of a TCP upstream only connects, so it would not find a hung endpoint.
 			sick.Unchecked = service.Check == nil && len(u.Endpoints) > 1 && !sick.TCP
+			if slices.Contains(service.Spec.IgnoreWarnings, "no-failover") &&
+				u.Alone == service.Spec.NoFailoverReason() {
+				sick.Alone = "" // the route file says that it is intended
+			}
 		}
 		for _, r := range u.Regions {
 			if r.Failing {
 				sick.Failing = append(sick.Failing, r)
+			}
+			if r.Full {
+				sick.Full = append(sick.Full, r.Region)
 			}
 		}
 		for _, e := range u.Endpoints {

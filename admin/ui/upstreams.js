@@ -34,7 +34,7 @@ export function showStatus(status) {
   draw();
 }
 
-const hasProblem = (u) => u.refused > 0 || u.pending > 0 || u.endpoints.some((e) => isOut(e) || (e.verdicts && !isStandby(e)));
+const hasProblem = (u) => u.refused > 0 || u.pending > 0 || u.regions.some((r) => r.full) || u.endpoints.some((e) => isOut(e) || (e.verdicts && !isStandby(e)));
 
 // isHarmful reports whether requests for an upstream fail or are rejected, or none of its endpoints can take them.
 function isHarmful(u) {
@@ -91,7 +91,7 @@ function changeUpstream(cells, item) {
     u.refused > 0 ? `${percent(u.refused)} rejected` : "",
     u.alone ? `cannot fail over: ${u.alone}` : "",
   ];
-  put(cells[9], notes.filter(Boolean).join(" · "), u.refused > 0 ? "fold bad" : u.pending > 0 || u.regions.some((r) => r.failing) ? "fold warn" : "fold soft");
+  put(cells[9], notes.filter(Boolean).join(" · "), u.refused > 0 ? "fold bad" : u.pending > 0 || u.regions.some((r) => r.failing || r.full) ? "fold warn" : "fold soft");
 }
 
 const regionOf = (e) => e.region || "all";

@@ -84,7 +84,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	if x.Forwarded == nil {
 		u.Shared.Traffic.FromClients[x.Priority].Add(1)
 		if u.Rejects(x.Priority) {
-			return x.RejectOverloaded(fw.Metrics, "no_room", "No region has capacity for the request.")
+			return fw.rejectForRoom(x)
 		}
 	} else {
 		x.Attempt.Timeout = exchange.Shorter(x.Attempt.Timeout, x.Forwarded.Deadline)
@@ -107,38 +107,54 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 		}
 		now = time.Now()
 	}
-	for ; ; now = time.Now() {
-		f := fw.attempt(x, e, now)
+	return fw.attemptAll(x, fw.admit(x, e, now), now)
+}
+
+// attemptAll makes the attempt that was admitted at now, and then the retries.
+func (fw *Forwarder) attemptAll(x *exchange.Exchange, a admission, now time.Time) bool {
+	for ; a.endpoint != nil; now = time.Now() {
+		f := fw.attempt(x, a.endpoint, now)
 		if f == nil {
 			answeredAt := now.Add(x.Attempt.Duration)
-			result := judgeResponse(x, answeredAt)
-			next := fw.nextAttempt(x, responseError(x))
-			recordResult(x, answeredAt, x.Attempt.Endpoint, next, result)
-			if next == nil {
-				if !reserveForResponse(x) {
-					return fw.rejectResponse(x)
-				}
-				fw.takeRemoteCookie(x)
-				return !fw.replaceWithErrorPage(x)
+			result := judgeResponse(x, answeredAt, a.slot.IsHeld())
+			failure := responseError(x)
+			fw.release(x, a, now, result, failure)
+			a, _ = fw.nextAttempt(x, failure) // if no region has room for a retry, the client gets this response
+			recordResult(x, answeredAt, x.Attempt.Endpoint, a.endpoint, result)
+			if a.endpoint == nil {
+				return fw.acceptResponse(x)
 			}
 			fw.discardResponse(x)
-			e = next
 			continue
 		}
-		next := fw.nextAttempt(x, f)
-		if next == nil {
-			next = fw.awaitStart(x, f)
+		fw.release(x, a, now, f.result, f)
+		next, lacksRoom := fw.nextAfterFailure(x, f)
+		recordResult(x, time.Now(), a.endpoint, next.endpoint, f.result)
+		// A request that may have been processed keeps its error, because "overloaded" invites the client to repeat it.
+		if next.endpoint == nil && (f.sent || !lacksRoom) {
+			return fw.rejectFailed(x, f)
 		}
-		recordResult(x, time.Now(), e, next, f.result)
-		if next == nil {
-			if f.exhausted != "" {
-				fw.Metrics.Shed.WithLabelValues(x.Priority.String(), f.exhausted).Inc()
-			}
-			x.Result.Problem = &f.Error
-			return false
-		}
-		e = next
+		a = next
 	}
+	return fw.rejectForRoom(x)
+}
+
+// acceptResponse makes the response of the last attempt the response for the client.
+func (fw *Forwarder) acceptResponse(x *exchange.Exchange) bool {
+	if !reserveForResponse(x) {
+		return fw.rejectResponse(x)
+	}
+	fw.takeRemoteCookie(x)
+	return !fw.replaceWithErrorPage(x)
+}
+
+// rejectFailed gives the client the error of the last attempt.
+func (fw *Forwarder) rejectFailed(x *exchange.Exchange, f *attemptError) bool {
+	if f.exhausted != "" {
+		fw.Metrics.Shed.WithLabelValues(x.Priority.String(), f.exhausted).Inc()
+	}
+	x.Result.Problem = &f.Error
+	return false
 }
 
 // noEndpoint is the error if no endpoint can take a request.

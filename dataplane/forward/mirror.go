@@ -62,9 +62,12 @@ func (fw *Forwarder) copyFor(u *live.Upstream, x *exchange.Exchange) {
 	now := time.Now()
 	e := fw.pickForCopy(u, now)
 	if e == nil {
-		fw.Conns.Memory.Add(-cost)
-		u.Shared.Mirrored.Add(-1)
-		fw.Metrics.Mirrored.WithLabelValues(u.Name, "failed").Inc()
+		fw.abandonCopy(u, cost, "failed")
+		return
+	}
+	if isFullFor(u, e) || isFullFor(x.Target.Upstream, e) { // copies must not take the place of real requests
+		e.State.CancelPick(now, now)
+		fw.abandonCopy(u, cost, "dropped")
 		return
 	}
 	e.State.Begin(now)
@@ -78,6 +81,13 @@ func (fw *Forwarder) copyFor(u *live.Upstream, x *exchange.Exchange) {
 		Next:     x.Attempt.Mirror,
 		Cost:     cost,
 	}
+}
+
+// abandonCopy frees what copyFor has reserved for a copy that is not sent, and counts the copy under outcome.
+func (fw *Forwarder) abandonCopy(u *live.Upstream, cost int64, outcome string) {
+	fw.Conns.Memory.Add(-cost)
+	u.Shared.Mirrored.Add(-1)
+	fw.Metrics.Mirrored.WithLabelValues(u.Name, outcome).Inc()
 }
 
 // pickForCopy chooses an endpoint of a mirror in this region, or else in a region to which the mirror may fail over. It

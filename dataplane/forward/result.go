@@ -2,7 +2,6 @@ package forward
 
 import (
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/endpoint"
@@ -36,7 +35,7 @@ func recordLateError(x *exchange.Exchange, now time.Time) {
 
 // judgeResponse returns what a response head that arrived at now says about the region. It adds the wait for a
 // successful response to the route's usual latency. Errors are left out, because they are often much faster.
-func judgeResponse(x *exchange.Exchange, now time.Time) failover.Result {
+func judgeResponse(x *exchange.Exchange, now time.Time, isMoved bool) failover.Result {
 	result := responseResult(x, now)
 	since, isSent := waitingSince(x, now.Add(-x.Attempt.Duration))
 	if result != failover.ResultServed || !isSent {
@@ -47,15 +46,9 @@ func judgeResponse(x *exchange.Exchange, now time.Time) failover.Result {
 		result = failover.ResultSlow
 	}
 	if x.Attempt.Response.Status < http.StatusBadRequest {
-		x.Target.Latency.ObserveSuccess(now, waited, mayBeMoved(x))
+		x.Target.Latency.ObserveSuccess(now, waited, isMoved)
 	}
 	return result
-}
-
-// mayBeMoved reports whether the request went to another region while verdicts move requests.
-func mayBeMoved(x *exchange.Exchange) bool {
-	receives := func(m failover.Move) bool { return m.In > 0 }
-	return !x.Attempt.Endpoint.Local && slices.ContainsFunc(x.Target.Upstream.RegionPlan.Load().Split.Moves, receives)
 }
 
 // responseResult returns what a response head says about the region.

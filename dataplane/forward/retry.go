@@ -10,18 +10,47 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// nextAttempt returns the endpoint for another attempt after f, or nil if there must be none.
-func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
+// nextAttempt admits another attempt after f, which may be nil. The admission is zero if there must be none. lacksRoom
+// says that the only reason is that the regions are full.
+func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *attemptError) (next admission, lacksRoom bool) {
+	if f == nil {
+		return admission{}, false
+	}
+	e := fw.nextEndpoint(x, f)
+	if e == nil {
+		return admission{}, false
+	}
+	next = fw.admit(x, e, time.Now())
+	if next.endpoint != nil && f.otherAddress == nil {
+		fw.Metrics.Retries.Inc()
+	}
+	return next, next.endpoint == nil
+}
+
+// nextAfterFailure is nextAttempt after an attempt without a response. Such a request may also wait for its upstream
+// to start.
+func (fw *Forwarder) nextAfterFailure(x *exchange.Exchange, f *attemptError) (next admission, lacksRoom bool) {
+	next, lacksRoom = fw.nextAttempt(x, f)
+	if next.endpoint != nil || lacksRoom {
+		return next, lacksRoom
+	}
+	e := fw.awaitStart(x, f)
+	if e == nil {
+		return admission{}, false
+	}
+	next = fw.admit(x, e, time.Now())
+	return next, next.endpoint == nil
+}
+
+// nextEndpoint returns the endpoint for another attempt after f, or nil if there must be none.
+func (fw *Forwarder) nextEndpoint(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
 	switch {
-	case f == nil:
-		return nil
 	case f.otherAddress != nil:
 		x.Attempt.Count--
 		return f.otherAddress
 	case isUnsent(x, f):
 		if e := fw.pickForUnsent(x, f); e != nil {
 			x.Attempt.Unsent++
-			fw.Metrics.Retries.Inc()
 			return e
 		}
 	case f.outcome == failover.Stalled && hasLostLastGateway(x):
@@ -84,7 +113,6 @@ func (fw *Forwarder) retry(x *exchange.Exchange, f *attemptError) *endpoint.Endp
 		return nil
 	}
 	time.Sleep(pause)
-	fw.Metrics.Retries.Inc()
 	return e
 }
 

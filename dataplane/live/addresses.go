@@ -24,6 +24,12 @@ type EndpointSets interface {
 	Find(name string) []endpointset.Part
 }
 
+// setHistory is implemented by EndpointSets that remember removed parts.
+type setHistory interface {
+	// HasExisted reports whether a set has or had a part in a region.
+	HasExisted(name, region string) bool
+}
+
 // AddressBook has the addresses of all endpoints: it resolves service names, endpoint sets and host
 // names, and notices when they change.
 type AddressBook struct {
@@ -156,6 +162,16 @@ func (a *AddressBook) onlyNodes(service *routetable.Service, region string) (nod
 		}
 	}
 	return nodes
+}
+
+// hadSetIn reports whether an endpoint set of a service has ever had a part in a region. The sets are replicated, so a
+// node knows that even if it has started after the part was emptied or removed.
+func (a *AddressBook) hadSetIn(service *routetable.Service, region string) bool {
+	history, ok := a.EndpointSets.(setHistory)
+	return ok && slices.ContainsFunc(service.Endpoints, func(address routetable.Address) bool {
+		isElsewhere := address.Region != "" && address.Region != region
+		return address.Set && !isElsewhere && history.HasExisted(address.Host, region)
+	})
 }
 
 // whyEmpty says why the name in an address stands for no endpoints; empty = it is none that might.

@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/internal/reach"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/spill"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -24,7 +25,7 @@ import (
 // Each upstream has a RegionPlan with these shares. It is checked every 100 ms while in use, and replaced
 // at least once a second; at each check while this region is not fully healthy or does not
 // serve everything. For each request, a region is drawn by the shares, and a balancer picks
-// an endpoint there.
+// an endpoint there. Requests that leave their usual region also have to pass a gate: see package spill.
 type Planner struct {
 	region    string // this node's
 	Mesh      atomic.Pointer[Mesh]
@@ -73,6 +74,7 @@ type RegionPlan struct {
 	Regions       []PlannedRegion // in failover order, this node's region first
 	Split         failover.RegionSplit
 	rejectShares  failover.Mix // share of each priority to reject, because no region has capacity
+	gateRejected  float64      // the share of the requests that the gates have lately rejected
 	affinity      *keyAffinity // nil if the shares alone decide
 	MaxConcurrent int          // requests at the endpoints that this region would use, or at one if it has none
 }
@@ -92,7 +94,9 @@ type PlannedRegion struct {
 	isReportedDown bool               // its nodes use none of its endpoints, which seem healthy from here
 	awaitsCheck    bool               // its nodes have not reported a passed health check yet
 	isDrained      bool               // by an operator
-	isLimited      bool               // see failover.Move.Limited
+
+	Gate   spill.Gate // for moved requests
+	IsFull bool       // requests go elsewhere or are rejected because the region has no capacity for them
 }
 
 // steadyFor is how long a plan is kept while this region is healthy.
@@ -152,9 +156,8 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 	plan.MaxConcurrent = cmp.Or(u.maxConcurrent(now, withLastResort), p.capacityInAdvance(u, mesh))
 	plan.level = u.withBasis(now, mesh, failover.OwnLevel(home, plan.Split))
 	plan.steady = home.Health == 1 && plan.Share(0) == 1
-	for i, move := range plan.Split.Moves {
-		plan.Regions[i].isLimited = move.Limited
-	}
+	p.setGates(u, plan, mesh, regions, demand.Own)
+	plan.markFull()
 	plan.affinity = u.newKeyAffinity(plan.Split, regions)
 	u.RegionPlan.Store(plan)
 	p.settleResults(u, plan)
@@ -183,6 +186,7 @@ func (p *Planner) updateRegion(
 	state := mesh.View.Region(u.Name, name, u.Direct)
 	planned.results, state.Judgement = u.judgeRegion(now, name)
 	planned.ownJudgement = state.Judgement
+	state.Limited = u.Shared.moves.IsFull(now, name)
 	switch {
 	case name == p.region:
 		state.Judgement = u.followNeighbours(state.Judgement, mesh, name)

@@ -16,9 +16,7 @@ type regionResults struct {
 
 	failingSince atomic.Pointer[time.Time] // nil unless the region is failing
 
-	// What the log has said last. UpstreamState.regionMu guards these fields.
-	fault     failover.Fault
-	isLimited bool
+	fault failover.Fault // what the log has said last; UpstreamState.regionMu guards it
 }
 
 // activeFor is how long a node's level counts as based on requests after the last response.
@@ -37,10 +35,7 @@ func (u *Upstream) RecordResult(now time.Time, e *endpoint.Endpoint, client uint
 	if plan.Regions[0].results == nil {
 		return
 	}
-	i := 0
-	if !e.Local {
-		i = slices.IndexFunc(plan.Regions, func(r PlannedRegion) bool { return r.Region == e.Address.Region })
-	}
+	i := plan.indexOf(e)
 	if i < 0 {
 		return
 	}
@@ -141,7 +136,6 @@ func (p *Planner) settleResults(u *Upstream, plan *RegionPlan) {
 		}
 		r.results.noteFault(plan.MadeAt, r.Judgement.Fault)
 		p.logJudgement(u, r)
-		p.logLimit(u, r, plan.Split.Moves[i])
 	}
 }
 
@@ -168,15 +162,6 @@ func (p *Planner) logJudgement(u *Upstream, r *PlannedRegion) {
 	r.results.fault = j.Fault
 }
 
-// logLimit logs the first time that a move is limited, because the limit then keeps rising and falling.
-func (p *Planner) logLimit(u *Upstream, r *PlannedRegion, move failover.Move) {
-	if move.Limited && !r.results.isLimited {
-		p.log.Warn().Str("upstream", u.label()).Str("endpoint_region", r.Region).
-			Msg("requests that were moved to a region fail there too")
-	}
-	r.results.isLimited = move.Limited || (r.results.isLimited && move.In > 0)
-}
-
 // FailingSince returns since when this node has considered the region failing. It is zero if the region is not failing.
 func (r *PlannedRegion) FailingSince() time.Time {
 	if r.results == nil {
@@ -193,12 +178,12 @@ func (r *PlannedRegion) Reason() string {
 	switch {
 	case r.Judgement.Fault != failover.NoFault:
 		return r.Judgement.Fault.String()
+	case r.IsFull:
+		return "it is full, and has no capacity for more requests"
 	case r.isDrained:
 		return "an operator has drained it"
 	case r.isReportedDown:
 		return "its nodes have taken the endpoints out of service"
-	case r.isLimited:
-		return "requests that were moved there have failed too, or were slow"
 	case r.Judgement.Withheld > 0:
 		return "its requests succeed again, and return gradually"
 	}

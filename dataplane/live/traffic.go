@@ -102,9 +102,19 @@ func (t *Traffic) counts() trafficCounts {
 	return c
 }
 
+// clientRequests returns the number of requests that this node's clients have sent.
+func (t *Traffic) clientRequests() (sum uint64) {
+	for p := range t.FromClients {
+		sum += t.FromClients[p].Load()
+	}
+	return sum
+}
+
+// hardlyAny is the rate that is left of one request after ten times rateWindow.
+const hardlyAny = 1e-4
+
 // isIdle reports whether no request has begun or been in progress for about ten seconds.
 func (t *Traffic) isIdle() bool {
-	const hardlyAny = 1e-4 // what is left of one request after ten times rateWindow
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.counts() == t.previous && t.rates.demand()+t.rates.forwardedIn+t.rates.inflight < hardlyAny
@@ -121,7 +131,8 @@ func (t *Traffic) latestRates() TrafficRates {
 func (u *Upstream) Load(rate, cpu float64) failover.Load {
 	r := u.Shared.Traffic.latestRates()
 	plan := u.RegionPlan.Load()
-	local := r.demand()*plan.Share(0) + r.forwardedServed
+	local := r.demand()*plan.ActualShare(0) + r.forwardedServed
+	refusedHere := r.demand() * max(0, plan.Share(0)-plan.ActualShare(0))
 	mean := slotTime(plan.MaxConcurrent, r.inflight, local, r.pending)
 	foreign := r.served()
 	if plan.MaxConcurrent == 0 {
@@ -131,7 +142,7 @@ func (u *Upstream) Load(rate, cpu float64) failover.Load {
 		Upstream: u.Name,
 		Foreign:  foreign,
 		Demand:   r.demand(),
-		Wanted:   plan.Split.Wanted,
+		Wanted:   plan.Split.Wanted + refusedHere,
 		Level:    plan.level,
 		Headroom: failover.Headroom(rate, cpu, plan.MaxConcurrent, r.inflight, mean),
 	}

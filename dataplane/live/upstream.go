@@ -10,6 +10,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/spill"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -58,7 +59,8 @@ type UpstreamState struct {
 	recoveries     map[string]failover.RegionRecovery
 	gateways       map[string]*regionGateways // by region
 	results        map[string]*regionResults  // by region
-	failoverRegion string                     // the other region that gets requests; empty = none
+	moves          spill.Moves
+	failoverRegion string // the other region that gets requests; empty = none
 }
 
 // newUpstream returns the live upstream of a service. What has not changed since previous,

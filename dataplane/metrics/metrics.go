@@ -19,6 +19,7 @@ type Requests struct {
 	upstreamDuration *histograms
 	Retries          prometheus.Counter
 	Failovers        *prometheus.CounterVec // by upstream and both regions
+	RegionFull       *prometheus.CounterVec // by upstream and region
 	Forwarded        *prometheus.CounterVec // by upstream and region
 	Shed             *prometheus.CounterVec // by priority and reason
 	Calls            *prometheus.CounterVec // by route, upstream and gRPC status
@@ -69,6 +70,12 @@ func New(region string, reg prometheus.Registerer) *Requests {
 			"Requests sent to another region.",
 			"upstream", "from", "to",
 		),
+		RegionFull: counters(
+			"meshgw_region_full_total",
+			"Moved requests that this node kept from a region because the region was full. "+
+				"Each went to another region or was rejected.",
+			"upstream", "region",
+		),
 		Forwarded: counters(
 			"meshgw_forwarded_requests_total",
 			"Requests forwarded to this node by gateways of another region.",
@@ -96,11 +103,13 @@ func New(region string, reg prometheus.Registerer) *Requests {
 		Mirrored: counters(
 			"meshgw_mirrored_requests_total",
 			"Copies of requests to mirrors: sent (any status), failed, or dropped "+
-				"(too many at the same time, too little memory, or a body that is too large or incomplete).",
+				"(too many at the same time, too little memory, a full region, or a body that is too large or incomplete).",
 			"upstream", "outcome",
 		),
 	}
-	m.byName = []*prometheus.CounterVec{m.requests, m.Failovers, m.Forwarded, m.Calls, m.Unanswered, m.Mirrored}
+	m.byName = []*prometheus.CounterVec{
+		m.requests, m.Failovers, m.RegionFull, m.Forwarded, m.Calls, m.Unanswered, m.Mirrored,
+	}
 	denied := counters(
 		"meshgw_denied_total",
 		"Requests rejected because of the client's address. "+

@@ -83,6 +83,9 @@ func (s *Sets) Find(name string) []Part {
 	return s.parts[name]
 }
 
+// HasExisted reports whether a set has a part in a region, or had one whose removal is still remembered.
+func (s *Sets) HasExisted(name, region string) bool { return s.values.Version(Key(name, region)) != 0 }
+
 // Names returns the names of all sets, sorted.
 func (s *Sets) Names() []string {
 	s.mu.Lock()

@@ -94,7 +94,7 @@ func addFailingService(tr *traffic, region, ip string, isFailing *atomic.Bool) r
 
 // sendFor sends requests to the nodes in turn, and passes each result to check.
 func sendFor(tr *traffic, duration time.Duration, nodes []int, check func(*exchange)) {
-	for end := time.Now().Add(duration); time.Now().Before(end); tr.pass(50 * time.Millisecond) {
+	for end := time.Now().Add(duration); time.Now().Before(end) && !tr.failed(); tr.pass(50 * time.Millisecond) {
 		for _, node := range nodes {
 			check(tr.send(request{node: node, path: "/first"}))
 		}

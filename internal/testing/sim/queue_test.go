@@ -3,6 +3,7 @@ package sim
 import (
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -11,6 +12,10 @@ import (
 type queue struct {
 	work    time.Duration // the time that one request takes
 	maxWait time.Duration // a request that would wait longer gets 500 at once; zero means no bound
+
+	delay     time.Duration // added to each response, whatever the load
+	failEvery int64         // one in so many requests gets 500, whatever the load; zero means none
+	served    atomic.Int64
 
 	mu     sync.Mutex // guards freeAt
 	freeAt time.Time
@@ -22,8 +27,19 @@ func (q *queue) serve() int {
 	if !isAdmitted {
 		return http.StatusInternalServerError
 	}
-	time.Sleep(took)
+	time.Sleep(took + q.delay)
+	if q.failEvery > 0 && q.served.Add(1)%q.failEvery == 0 {
+		return http.StatusInternalServerError
+	}
 	return http.StatusOK
+}
+
+// await waits behind the requests that are in the queue, as a health check does that needs a worker.
+func (q *queue) await() {
+	q.mu.Lock()
+	wait := time.Until(q.freeAt)
+	q.mu.Unlock()
+	time.Sleep(wait)
 }
 
 func (q *queue) enter() (took time.Duration, isAdmitted bool) {

@@ -25,6 +25,8 @@ type server struct {
 
 	requests atomic.Int64 // counted while the server is flaky
 	queues   sync.Map     // from a path to the *queue that limits the capacity for it
+
+	checkQueue atomic.Pointer[queue] // the queue in which health checks wait, if any
 }
 
 func (tr *traffic) startServers() {
@@ -121,6 +123,9 @@ func (s *server) serve(c net.Conn) {
 		}
 		if q, ok := s.queues.Load(req.URL.Path); ok && code == http.StatusOK {
 			code = q.(*queue).serve()
+		}
+		if q := s.checkQueue.Load(); q != nil && req.URL.Path == "/healthz" {
+			q.await()
 		}
 		status := fmt.Sprint(code, " ", http.StatusText(code))
 		if hold, err := time.ParseDuration(req.Header.Get("X-Hold")); err == nil {

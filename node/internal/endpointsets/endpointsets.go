@@ -44,6 +44,9 @@ func New(node, region string, now func() time.Time, changed func()) *Sets {
 	return s
 }
 
+// HasExisted reports whether a set has or had a part in a region.
+func (s *Sets) HasExisted(name, region string) bool { return s.sets.HasExisted(name, region) }
+
 // Find returns the parts of a set, or nil if there is none. A part that has expired at this node has no addresses, even
 // if that has not been saved yet. Neither has a part of this region that is only for another node.
 func (s *Sets) Find(name string) []endpointset.Part {

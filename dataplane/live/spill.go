@@ -1,0 +1,119 @@
+package live
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/spill"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// setGates gives each region of a new plan its gate for moved requests. regions has their states, and demand is the
+// rate of this node's requests. The caller holds regionMu.
+func (p *Planner) setGates(u *Upstream, plan *RegionPlan, mesh *Mesh, regions []failover.Region, demand float64) {
+	if u.Protocol == routetable.TCP || len(regions) == 1 {
+		u.Shared.moves = spill.Moves{}
+		return
+	}
+	home := p.homeRegion(u, plan, mesh)
+	gates, rejected := u.Shared.moves.Update(plan.MadeAt, spill.Situation{
+		Regions:        regions,
+		Split:          &plan.Split,
+		Home:           home,
+		HasAlternative: plan.HasAvailableOutside(home),
+		HasTraffic:     demand >= hardlyAny,
+		Requests:       u.Shared.Traffic.clientRequests(),
+	})
+	plan.gateRejected = rejected
+	for i, gate := range gates {
+		plan.Regions[i].Gate = gate
+		if gate.BecameFull {
+			p.log.Warn().Str("upstream", u.label()).Str("endpoint_region", regions[i].Name).
+				Msg("requests that were moved to a region fail there too")
+		}
+	}
+}
+
+// homeRegion returns the region that serves this node's requests for u while all regions are healthy. It is empty if no
+// region has ever had an endpoint. The caller holds regionMu.
+func (p *Planner) homeRegion(u *Upstream, plan *RegionPlan, mesh *Mesh) string {
+	shouldServe := func(region string) bool { return u.hasAddress(region) || p.addresses.hadSetIn(u.Service, region) }
+	if shouldServe(p.region) {
+		return p.region
+	}
+	// An outage can change the order of regions, and must not make the receiver the home of the moved requests.
+	if last := u.Shared.moves.Home(); last != "" && !plan.isHealthy(last) && u.mayUse(last) && shouldServe(last) {
+		return last
+	}
+	known := slices.Concat(u.otherRegions, slices.Collect(maps.Keys(mesh.RoundTrip)))
+	order := failover.Order(p.region, u.Regions, known, mesh.RoundTrip)[1:]
+	i := slices.IndexFunc(order, shouldServe)
+	if i < 0 {
+		return ""
+	}
+	if current := plan.Regions[1].Region; plan.isHealthy(order[i]) && plan.isHealthy(current) {
+		return current // it is the nearest region, or about as near: see failover.PreferCurrent
+	}
+	return order[i]
+}
+
+// hasAddress reports whether u has an endpoint in a region, other than the placeholder of an empty endpoint set.
+func (u *Upstream) hasAddress(region string) bool {
+	return slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {
+		return e.State.Region() == region && !e.Address.Set
+	})
+}
+
+// mayUse reports whether the settings of u let requests fail over to a region.
+func (u *Upstream) mayUse(region string) bool {
+	return len(u.Regions) == 0 || slices.Contains(u.Regions, region)
+}
+
+// isHealthy reports whether a region is fit for all of this node's requests.
+func (p *RegionPlan) isHealthy(region string) bool {
+	i := slices.IndexFunc(p.Regions, func(r PlannedRegion) bool { return r.Region == region })
+	return i >= 0 && p.Split.Levels[i] == 1 && p.Regions[i].Judgement.Withheld == 0
+}
+
+// RegionOf returns the region through which the plan reaches e, or nil.
+func (p *RegionPlan) RegionOf(e *endpoint.Endpoint) *PlannedRegion {
+	if i := p.indexOf(e); i >= 0 {
+		return &p.Regions[i]
+	}
+	return nil
+}
+
+// indexOf returns the index of the region through which the plan reaches e, or -1.
+func (p *RegionPlan) indexOf(e *endpoint.Endpoint) int {
+	if e.Local {
+		return 0
+	}
+	for i := range p.Regions {
+		if p.Regions[i].Region == e.Address.Region {
+			return i
+		}
+	}
+	return -1
+}
+
+// markFull marks the regions that take no more requests, either by their gates or by the capacity that they publish.
+func (p *RegionPlan) markFull() {
+	const rounding = 1e-9
+	for i := range p.Regions {
+		lacksCapacity := i > 0 && p.Split.Levels[i] > 0 && p.Split.Refused > rounding
+		p.Regions[i].IsFull = p.Regions[i].Gate.IsFull || lacksCapacity
+	}
+}
+
+// ActualShare is like Share, but includes what the gates have lately refused and diverted.
+func (p *RegionPlan) ActualShare(i int) float64 {
+	if i >= len(p.Regions) {
+		return 0
+	}
+	return min(1, max(0, p.Share(i)+p.Regions[i].Gate.Shift))
+}
+
+// RejectedShare returns the share of this node's requests that is rejected because no region has capacity, in [0,1].
+func (p *RegionPlan) RejectedShare() float64 { return min(1, p.Split.Refused+p.gateRejected) }

@@ -1,0 +1,157 @@
+package spill_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/internal/spill"
+)
+
+const (
+	length = 2 * time.Minute
+	seeds  = 3
+)
+
+func TestARegionKeepsItsOwnClientsAndUsesItsSpareCapacity(t *testing.T) {
+	t.Parallel()
+	for name, m := range map[string]model{
+		"a small service":              {own: 10, moved: 10, capacity: 14},
+		"eight senders":                {own: 100, moved: 100, capacity: 140, senders: 8},
+		"little spare capacity":        {own: 100, moved: 100, capacity: 115, senders: 8},
+		"a distant region":             {own: 100, moved: 100, capacity: 140, roundTrip: 240 * time.Millisecond},
+		"four times the load":          {own: 100, moved: 400, capacity: 140, senders: 8},
+		"patient clients":              {own: 100, moved: 400, capacity: 120, patience: 30 * time.Second},
+		"only sticky sessions":         {own: 100, moved: 100, capacity: 140, senders: 8, ranks: []spill.Rank{spill.Session}},
+		"a slower region":              {own: 100, moved: 100, capacity: 140, delay: time.Second},
+		"errors after a long queue":    {own: 100, moved: 100, capacity: 140, senders: 8, maxWait: 500 * time.Millisecond},
+		"errors after a short queue":   {own: 100, moved: 100, capacity: 140, maxWait: 150 * time.Millisecond},
+		"errors at ten times the load": {own: 100, moved: 1000, capacity: 140, maxWait: 150 * time.Millisecond},
+	} {
+		for seed := range uint64(seeds) {
+			all := m.run(seed, length)
+			for from := time.Duration(0); from+time.Minute <= length; from += 20 * time.Second {
+				if own := all.share(from, from+time.Minute, isOwn, isServed); own < 0.85 {
+					t.Errorf("%s, seed %d: %.2f of the own clients are served in the minute from %v, want 0.85", name, seed, own, from)
+				}
+			}
+			if used := all.share(0, length, isMoved, isServed) * m.moved / (m.capacity - m.own); used < 0.5 {
+				t.Errorf("%s, seed %d: %.2f of the spare capacity is used, want 0.5", name, seed, used)
+			}
+		}
+	}
+}
+
+func TestARegionWithAmpleCapacityGetsTheRequestsDespiteItsOwnFaults(t *testing.T) {
+	t.Parallel()
+	const ms = time.Millisecond
+	for name, tt := range map[string]struct {
+		model
+		from time.Duration
+	}{
+		"no fault":                   {model{}, 0},
+		"it is slower":               {model{delay: 1200 * ms}, 0},
+		"it is unevenly slow":        {model{delay: 300 * ms, spread: 1600 * ms}, 15 * time.Second},
+		"it has a few errors":        {model{failures: 0.03}, 0},
+		"it fails a quarter":         {model{failures: 0.25}, time.Minute},
+		"it slows down":              {model{delay: 1200 * ms, faultFrom: 10 * time.Second}, time.Minute},
+		"it slows down unevenly":     {model{delay: 300 * ms, spread: 1600 * ms, faultFrom: 10 * time.Second}, time.Minute},
+		"it fails everything slowly": {model{failures: 1, roundTrip: 500 * ms}, 0},
+		"it fails everything":        {model{failures: 1}, 0},
+	} {
+		tt.moved = 100
+		tt.capacity = 1000
+		for seed := range uint64(seeds) {
+			if refused := tt.run(seed, length).share(tt.from, length, isMoved, isRefused); refused > 0 {
+				t.Errorf("%s, seed %d: %.3f of the requests from %v are refused, want none", name, seed, refused, tt.from)
+			}
+		}
+	}
+}
+
+func TestLowerRanksAreRefusedFirst(t *testing.T) {
+	t.Parallel()
+	ranks := []spill.Rank{spill.Low, spill.Normal, spill.High, spill.Critical, spill.Session}
+	all := model{own: 100, moved: 100, capacity: 150, ranks: ranks}.run(1, length)
+	refused := func(rank spill.Rank) float64 {
+		return all.share(10*time.Second, length, func(r record) bool { return r.isMoved && r.rank == rank }, isRefused)
+	}
+	for _, rank := range ranks[1:] {
+		if refused(rank) > refused(rank-1) {
+			t.Errorf("%.2f of rank %d is refused, but only %.2f of the rank below", refused(rank), rank, refused(rank-1))
+		}
+	}
+	if refused(spill.Low) < 0.9 || refused(spill.Session) > 0.05 {
+		t.Errorf("%.2f of the lowest rank and %.2f of the sessions are refused", refused(spill.Low), refused(spill.Session))
+	}
+}
+
+// overloaded returns a limit that a growing queue has lowered, and the time of its last result.
+func overloaded(t *testing.T) (*spill.Limit, time.Time) {
+	t.Helper()
+	l := new(spill.Limit)
+	now := start
+	for waited := time.Duration(0); l.IsOpen(now); waited += 200 * time.Millisecond {
+		if waited > time.Minute {
+			t.Fatal("the limit stays open")
+		}
+		l.Admit(now, spill.Normal)
+		now = now.Add(waited)
+		l.Done(now, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: usual})
+	}
+	return l, now
+}
+
+// fill takes all slots.
+func fill(l *spill.Limit, now time.Time) {
+	for l.Admit(now, spill.Session) {
+		continue
+	}
+}
+
+func TestAFullLimitAdmitsProbes(t *testing.T) {
+	t.Parallel()
+	l, now := overloaded(t)
+	fill(l, now)
+	if !l.IsFull(now) || !l.Admit(now, spill.Probe) {
+		t.Errorf("the limit is not full, or refuses a probe")
+	}
+}
+
+func TestRequestsThatNeverEndCannotKeepAllSlots(t *testing.T) {
+	t.Parallel()
+	l, now := overloaded(t)
+	fill(l, now)
+	for range 11 {
+		now = now.Add(time.Second)
+		if l.Admit(now, spill.Normal) {
+			return
+		}
+	}
+	t.Error("no request is admitted for eleven seconds")
+}
+
+func TestALimitOpensWhenItIsNoLongerNeeded(t *testing.T) {
+	t.Parallel()
+	l, now := overloaded(t)
+	if !l.IsOpen(now.Add(time.Minute)) {
+		t.Error("the limit is closed after a minute without requests")
+	}
+	for range 300 {
+		now = now.Add(100 * time.Millisecond)
+		if l.Admit(now, spill.Normal) {
+			l.Done(now, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Usual: usual})
+		}
+	}
+	if !l.IsOpen(now) || l.IsFull(now) {
+		t.Error("the limit is closed or full after 30 s of quick responses")
+	}
+}
+
+func TestAnOutageDoesNotOpenALimitThatAQueueHasLowered(t *testing.T) {
+	t.Parallel()
+	l, now := overloaded(t)
+	l.ForgetFailures()
+	if l.IsOpen(now) {
+		t.Error("the limit is open")
+	}
+}

@@ -1,0 +1,45 @@
+package spill
+
+import "time"
+
+// Rank says which requests a Limit refuses first.
+type Rank uint8
+
+// The ranks, starting with the requests that are refused first.
+const (
+	Low Rank = iota
+	Normal
+	High
+	Critical
+	Session // the request is bound to the region, so no other region can take it
+	Probe   // the request tests an endpoint or a region, and is never refused
+)
+
+// parts has the multiple of a limit's slots that each rank may fill.
+var parts = [...]float64{Low: 0.7, Normal: 1, High: 1.4, Critical: 2, Session: 3, Probe: 1}
+
+// Outcome says how a request has ended.
+type Outcome uint8
+
+// The outcomes of requests.
+const (
+	Unknown    Outcome = iota // the request says nothing about the region's load
+	Served                    // a response without a server error
+	Failed                    // a server error or a rejection
+	Unanswered                // a timeout, or a client that gave up after waiting longer than usual
+)
+
+// A Result describes a request that has held a slot.
+type Result struct {
+	Rank    Rank
+	Outcome Outcome
+	Waited  time.Duration // for the response head
+	Usual   time.Duration // how long the requests of its route wait without a queue
+}
+
+// delay returns how much longer than usual the request has waited.
+func (r Result) delay() time.Duration { return max(0, r.Waited-r.Usual) }
+
+// showsQueue reports whether the request's wait says how long the queue is. A quick error has not been in the queue,
+// whereas a slow error may be a timeout behind the gateway.
+func (r Result) showsQueue() bool { return r.Outcome != Failed || r.delay() > 0 }
