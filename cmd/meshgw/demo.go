@@ -19,14 +19,16 @@ func demoCommand() *cobra.Command {
 		Short: "Run a mesh on this machine and show how failures affect clients",
 		Long: `demo starts three regions, each with two nodes and two endpoints, and sends them requests
 as a load balancer would. It then stops an endpoint, kills a node, takes a region down and
-brings it back, lets a tenant flood the mesh, and makes a region answer 500 while its health
-check passes. After each event it reports what the clients noticed. This takes about two
-minutes. With a shorter --for, it skips the events that do not fit.
+brings it back, lets a tenant flood the mesh, moves a region's requests to regions that are
+too small for them, and makes a region answer 500 while its health check passes. After each
+event it reports what the clients noticed. This takes about two and a half minutes. With a
+shorter --for, it skips the events that do not fit.
 
 The mesh runs until --for has passed or you press Ctrl-C. demo then stops everything and
 deletes its files. It only uses free ports on 127.0.0.1. It exits with 1 if the mesh does
-not form or a request fails, except for requests in progress on the node that it kills, and
-those that reach the region that answers 500.`,
+not form or a request fails, except for requests in progress on the node that it kills,
+those that find no capacity in the small regions, and those that reach the region that
+answers 500.`,
 		Example: "  meshgw demo\n  meshgw demo --for 30s --rate 500",
 		Args:    cli.NoArgs,
 	}

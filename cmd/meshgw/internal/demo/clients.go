@@ -31,6 +31,8 @@ type clients struct {
 	total   *tally                // counts all requests except those of a flood
 	current atomic.Pointer[tally] // counts the requests that end now
 
+	shortage atomic.Pointer[shortage] // nil unless the regions are too small
+
 	mu    sync.Mutex // guards the rest
 	nodes []*target
 	turn  int
@@ -155,7 +157,11 @@ func (c *clients) ask(ctx context.Context, tenant string, into func() *tally) {
 			tried = append(tried, t)
 			continue
 		}
-		into().add(judge(status, t.killed.Load()), time.Since(began), reason)
+		o := judge(status, t.killed.Load())
+		if s := c.shortage.Load(); s != nil {
+			o = s.note(t.region, status, o)
+		}
+		into().add(o, time.Since(began), reason)
 		return
 	}
 }
@@ -231,6 +237,8 @@ func (t *tally) add(o outcome, took time.Duration, reason string) {
 		one.cut = 1
 	case errored:
 		one.errored = 1
+	case shed:
+		one.shed = 1
 	case failed:
 		one.failed = 1
 		one.reason = fmt.Sprintf("%s, after %s", reason, millis(took))

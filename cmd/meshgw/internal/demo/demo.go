@@ -25,7 +25,8 @@ type Config struct {
 }
 
 // Run runs the demo. It returns an error if the mesh does not form or if requests fail,
-// except for those that were under way at a node when it was killed, and those that the broken service has answered.
+// except for those that were under way at a node when it was killed, those that the broken service has answered, and
+// those for which the small regions had no capacity.
 func Run(ctx context.Context, c Config) error {
 	self, err := os.Executable()
 	if err != nil {

@@ -33,6 +33,8 @@ type endpoint struct {
 	name, region, address string
 	server                *http.Server // nil while it is dead
 	isBroken              atomic.Bool  // the endpoint answers 500, except to health checks
+
+	worker atomic.Pointer[worker] // if nil, the capacity is unlimited
 }
 
 // startEndpoints starts two endpoints for each region.
@@ -76,6 +78,9 @@ func (e *endpoint) start() error {
 
 // ServeHTTP implements http.Handler.
 func (e *endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if worker := e.worker.Load(); worker != nil && r.URL.Path != healthPath {
+		time.Sleep(worker.enqueue())
+	}
 	time.Sleep(workTime)
 	if e.isBroken.Load() && r.URL.Path != healthPath {
 		http.Error(w, e.name+" has lost its database", http.StatusInternalServerError)

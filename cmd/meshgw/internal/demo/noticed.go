@@ -16,6 +16,7 @@ const (
 	limited          // refused, because the tenant has used up its limit
 	cut              // under way at a process when it was killed
 	errored          // status 500 from a service that the demo has broken
+	shed             // status 503 while the demo has made the regions too small
 	failed           // failed for any other reason
 )
 
@@ -38,7 +39,7 @@ func judge(status int, killed bool) outcome {
 
 // noticed is what clients noticed in some time.
 type noticed struct {
-	requests, limited, cut, errored, failed int
+	requests, limited, cut, errored, shed, failed int
 
 	slowest time.Duration // how long the slowest response took
 	late    time.Duration // the longest delay of this process, which shows how busy the machine is
@@ -53,6 +54,7 @@ func (n noticed) plus(o noticed) noticed {
 		cut:      n.cut + o.cut,
 		failed:   n.failed + o.failed,
 		errored:  n.errored + o.errored,
+		shed:     n.shed + o.shed,
 		slowest:  max(n.slowest, o.slowest),
 		late:     max(n.late, o.late),
 		reason:   cmp.Or(o.reason, n.reason),
@@ -60,7 +62,12 @@ func (n noticed) plus(o noticed) noticed {
 }
 
 // lost returns the number of requests that have failed for any reason.
-func (n noticed) lost() int { return n.cut + n.errored + n.failed }
+func (n noticed) lost() int { return n.cut + n.errored + n.shed + n.failed }
+
+// servedPercent returns the percentage of the requests that have not failed.
+func (n noticed) servedPercent() float64 {
+	return 100 * float64(n.requests-n.lost()) / float64(max(1, n.requests))
+}
 
 // busy is how late a process is on a machine that has too little CPU for the demo.
 const busy = 50 * time.Millisecond
@@ -82,10 +89,13 @@ func (n noticed) failures() string {
 	if n.errored > 0 {
 		text += fmt.Sprintf(" (%d with status 500 from the broken service)", n.errored)
 	}
+	if n.shed > 0 {
+		text += fmt.Sprintf(" (%d rejected for lack of capacity)", n.shed)
+	}
 	return text
 }
 
-// err returns an error if requests failed for which neither a killed node nor a broken service is the reason.
+// err returns an error if requests failed that none of the demo's faults explains.
 func (n noticed) err() error {
 	switch {
 	case n.failed == 0:

@@ -142,7 +142,14 @@ func (d *demo) command(args string, n *node) string {
 }
 
 func (d *demo) scenes() []scene {
-	return []scene{d.endpointDies(), d.nodeIsKilled(), d.regionGoesDark(), d.tenantFloods(), d.serviceBreaks()}
+	return []scene{
+		d.endpointDies(),
+		d.nodeIsKilled(),
+		d.regionGoesDark(),
+		d.tenantFloods(),
+		d.regionsAreTooSmall(),
+		d.serviceBreaks(),
+	}
 }
 
 func (d *demo) endpointDies() scene {
@@ -199,7 +206,10 @@ func (d *demo) regionGoesDark() scene {
 			if err := startAll(d.endpointsIn(region)); err != nil {
 				return err
 			}
-			d.waitReturn(ctx, n)
+			d.screen.printf(
+				"  Its endpoints are back. The traffic returns slowly, so that they are not overrun: this takes over a minute.\n",
+			)
+			d.waitAtHome(ctx, region, returnTakes)
 			return nil
 		},
 	}
@@ -288,20 +298,32 @@ const (
 	returnWithin = 4 * time.Minute // the longest that the return may take on a busy machine
 )
 
-// waitReturn waits until the region of n serves all its requests itself.
-func (d *demo) waitReturn(ctx context.Context, n *node) {
+// waitAtHome waits until the nodes of a region send all their requests to its endpoints. That usually takes the given time.
+func (d *demo) waitAtHome(ctx context.Context, region string, takes time.Duration) {
 	defer d.screen.hide()
-	d.screen.printf(
-		"  Its endpoints are back. The traffic returns slowly, so that they are not overrun: this takes over a minute.\n",
-	)
 	for begins := time.Now(); ctx.Err() == nil && time.Since(begins) < returnWithin; loop.Pause(ctx, time.Second) {
-		status, err := n.target.admin.Status(ctx)
-		share := shareAtHome(status)
-		if err == nil && share == 1 {
+		share := d.lowestShareAtHome(ctx, region)
+		if share == 1 {
 			return
 		}
-		left := max(time.Second, returnTakes-time.Since(begins))
+		left := max(time.Second, takes-time.Since(begins))
 		d.screen.show("  %s serves %.0f %% of its requests again, all of them in about %.0f s",
-			n.region, 100*share, left.Seconds())
+			region, 100*share, left.Seconds())
 	}
+}
+
+// lowestShareAtHome returns the lowest shareAtHome of a region's nodes. It is zero if a node does not respond.
+func (d *demo) lowestShareAtHome(ctx context.Context, region string) float64 {
+	lowest := 1.0
+	for _, n := range d.mesh.nodes {
+		if n.region != region {
+			continue
+		}
+		status, err := n.target.admin.Status(ctx)
+		if err != nil {
+			return 0
+		}
+		lowest = min(lowest, shareAtHome(status))
+	}
+	return lowest
 }
