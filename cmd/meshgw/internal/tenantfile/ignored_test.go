@@ -25,6 +25,7 @@ func TestAWordThatDisablesARowCountsUnderAnyHeader(t *testing.T) {
 func TestAnIgnoredCellIsRejectedOnlyIfItsRowWouldGetAccess(t *testing.T) {
 	for text, want := range map[string]string{
 		"tenant,key,company\na,k,Closed Loop Ltd\n":            "",
+		"tenant,key,mfa_enabled,access\na,k,false,read\n":      "",
 		"tenant,key,suspended,billing\na,k,true,cancelled\n":   "",
 		"tenant,key,revoked,billing\na,k,true,cancelled\n":     "",
 		"tenant,key,suspended,billing\na,k,false,cancelled\n":  "billing: this may take access away",
@@ -45,6 +46,9 @@ func TestACancellationInABillingColumnIsNotIgnored(t *testing.T) {
 		{"stripe_status", "trialing", "incomplete_expired"},
 		{"billing_suspended", "false", "true"},
 		{"plan_cancelled_at", "", "2024-01-31"},
+		{"billing_active", "1", "0"},
+		{"is_membership_active", "yes", "no"},
+		{"has_access", "true", "false"},
 	} {
 		text := fmt.Sprintf("tenant,key,billing_state,%s\non,k1,CA,%s\noff,k2,NY,%s\n", c.header, c.paying, c.gone)
 		_, err := tenantfile.Read([]byte(text), tenantfile.Options{})

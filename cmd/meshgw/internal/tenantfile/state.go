@@ -15,6 +15,7 @@ const (
 	tenantWords  = `user|account|tenant|customer|subscription|org|organization`
 	billingWords = `billing|stripe|plan|membership`
 	subjectWords = `^(is|date|api|key|token|access|client|app|license|` + tenantWords + `)*`
+	ownerWords   = subjectWords + `(` + billingWords + `)*`
 	suffixWords  = `(at|on|date|time|timestamp|utc|flag)*$`
 	enabledWords = `(active|enabled|valid)`
 
@@ -26,8 +27,8 @@ const (
 )
 
 var (
-	enabledHeader  = regexp.MustCompile(subjectWords + enabledWords + `(flag)?$`)
-	disabledHeader = regexp.MustCompile(subjectWords + `(` + billingWords + `)*` + disabledWords + suffixWords)
+	enabledHeader  = regexp.MustCompile(ownerWords + `(` + enabledWords + `|has(api)?access)(flag)?$`)
+	disabledHeader = regexp.MustCompile(ownerWords + disabledWords + suffixWords)
 	statusHeader   = regexp.MustCompile(subjectWords + `(status|state)$`)
 	expiryHeader   = regexp.MustCompile(subjectWords + expiryWords + suffixWords)
 	tenantHeader   = regexp.MustCompile(`suspen|` + tenantWords + `|` + billingWords)
@@ -57,7 +58,7 @@ type stateColumn struct {
 	header   string
 
 	isInverted bool // true means that access is allowed, as in is_active
-	isUnclear  bool // true may mean that access is allowed, as in billing_active
+	isUnclear  bool // true may mean that access is allowed, as in is_paying
 	isStatus   bool // the cells are words such as active and revoked
 	isOfTenant bool // the header says that the column is not about a key
 }

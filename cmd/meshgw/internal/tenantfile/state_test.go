@@ -105,7 +105,7 @@ func TestARowWhoseAccessIsUnclearIsRejected(t *testing.T) {
 
 func TestAFlagThatMayGiveAccessIsNotReadAsTakingItAway(t *testing.T) {
 	for header, isRejected := range map[string]bool{
-		"billing_active": true, "hasAccess": true, "IS_PAYING": true, "login_active": true,
+		"portal_access": true, "loginAllowed": true, "IS_PAYING": true, "login_active": true,
 		"is_active": false, "no_access": false, "suspension_active": false, "billing_inactive": false, "frozen": false,
 	} {
 		for _, field := range []string{"suspended", "revoked"} {
