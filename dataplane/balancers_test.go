@@ -165,3 +165,22 @@ routes:
 		}
 	}
 }
+
+func TestARouteForHTTPHidesNoGuardFromARouteForHTTPS(t *testing.T) {
+	t.Parallel()
+	g := behindBalancer(t, proxytest.Config{Routes: `
+upstreams: [{name: up, endpoints: ["${SERVICE}"]}, {name: old, endpoints: ["${SERVICE}"]}]
+routes:
+  - {name: notice, hosts: [notice.test], listeners: [http], respond: {status: 200, body: Please use HTTPS.}}
+  - {name: old, hosts: [old.test], listeners: [http], upstream: old}
+  - {name: site, listeners: [https], upstream: up}
+  - {name: admin, match: [{path_prefix: /admin}], allow: [192.0.2.0/24], upstream: up}
+`})
+	for _, host := range []string{"notice.test", "old.test"} {
+		for path, want := range map[string]int{"/shop;x": 200, "/admin;x/users": 400, "/admin%0A": 400} {
+			if got := g.Get(path, "Host: "+host, "X-Forwarded-Proto: https").Status; got != want {
+				t.Errorf("%s%s: got %d, want %d", host, path, got, want)
+			}
+		}
+	}
+}

@@ -20,6 +20,20 @@ var slashInParameter = regexp.MustCompile(`;[^/]*%(?:2F|5C)`)
 // If canHandOver is true, the paths differ only by parameters, and the route of the returned path can serve the request
 // without skipping a guard of rule. All other requests with such a path must be rejected.
 func (t *Table) ProtectedPath(r *Request, rule *Rule) (path []byte, canHandOver bool) {
+	path, canHandOver = t.protectedPathOnListener(r, rule)
+	if path != nil || !r.isHTTPSAtProxy() || !rule.isHTTPSOnly() {
+		return path, canHandOver
+	}
+	// The rule has won on the listener https, so the guards there count even if a route for http hides them. Handing the
+	// request over would lead to that route.
+	secure := *r
+	secure.Listener = "https"
+	path, _ = t.protectedPathOnListener(&secure, rule)
+	return path, false
+}
+
+// protectedPathOnListener is ProtectedPath for the routes that can serve a request on the listener of r.
+func (t *Table) protectedPathOnListener(r *Request, rule *Rule) (path []byte, canHandOver bool) {
 	if len(rule.Targets) == 0 {
 		return nil, false
 	}
