@@ -40,7 +40,8 @@ type gossipKeys struct {
 	store   *datadir.Dir
 	events  zerolog.Logger
 	work    *unfinishedWork
-	unheard func() []string // returns the peers of an earlier run that Serf does not list
+	failed  func(context.Context) []api.Member // includes the members that failed before this node joined
+	missing func() []string                    // returns the peers of an earlier run that Serf does not list
 }
 
 // list implements Node.GossipKeys.
@@ -49,17 +50,17 @@ func (g *gossipKeys) list(ctx context.Context) (api.GossipKeys, error) {
 	if g.keyring.Keys() == nil {
 		return all, keyProblem(gossip.ErrNoKeyring)
 	}
-	for _, m := range g.keyring.Members() {
-		if m.Status == api.MemberFailed {
-			all.Failed = append(all.Failed, m.Name)
-		}
+	for _, m := range g.failed(ctx) {
+		all.Failed = append(all.Failed, m.Name)
 	}
 	for _, p := range g.keyring.Peers() {
 		if time.Since(p.Left) < restartTime {
 			all.Failed = append(all.Failed, p.Name)
 		}
 	}
-	all.Failed = append(all.Failed, g.unheard()...) // the first node after a power cut must not rotate alone
+	all.Failed = append(all.Failed, g.missing()...) // the first nodes after a power cut must not rotate alone
+	slices.Sort(all.Failed)
+	all.Failed = slices.Compact(all.Failed)
 	answers, unanswered := calls.Decode[[]gossip.HeldKey](g.call(ctx, keysService, nil))
 	all.Unanswered = slices.DeleteFunc(unanswered, func(u api.Unanswered) bool {
 		return slices.Contains(all.Failed, u.Node)

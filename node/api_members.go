@@ -59,7 +59,7 @@ func (n *Node) RemoveMember(name string) (api.Member, error) {
 			name,
 		)
 	}
-	isUnheard := slices.Contains(n.members.UnheardPeers(), name)
+	isMissing := slices.Contains(n.members.MissingPeers(), name)
 	defer n.peers.PeersChanged()
 	if err := n.mesh.Forget(name); err != nil {
 		return api.Member{}, api.NewProblem(
@@ -70,7 +70,7 @@ func (n *Node) RemoveMember(name string) (api.Member, error) {
 		)
 	}
 	// No event of Serf deletes the report of a peer that this node has not heard from.
-	if report := n.members.Roster.Find(name); report != nil && isUnheard {
+	if report := n.members.Roster.Find(name); report != nil && isMissing {
 		n.members.Roster.Delete(report.ID)
 	}
 	return member, nil
@@ -88,5 +88,5 @@ func (n *Node) findMember(name string) (api.Member, bool) {
 			return m, true
 		}
 	}
-	return api.Member{Name: name, Status: api.MemberFailed}, slices.Contains(n.members.UnheardPeers(), name)
+	return api.Member{Name: name, Status: api.MemberFailed}, slices.Contains(n.members.MissingPeers(), name)
 }

@@ -104,7 +104,8 @@ func (n *Node) createAPIParts() {
 		store:   n.self.Dir,
 		events:  n.self.Log,
 		work:    &n.unfinishedWork,
-		unheard: n.members.UnheardPeers,
+		failed:  n.FailedMembers,
+		missing: n.members.MissingPeers,
 	}
 	n.adminBans = n.bans
 	n.adminEndpointSets = n.sets

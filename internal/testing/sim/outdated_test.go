@@ -93,6 +93,13 @@ func (m *machine) rotateWithout(away ...*machine) {
 	}
 }
 
+// cannotRotateWithout fails unless m refuses a key rotation because of the node away.
+func (m *machine) cannotRotateWithout(away *machine) {
+	if err := m.rotateKey(); err == nil || !strings.Contains(err.Error(), "rejoin: "+away.name+".") {
+		m.world.log.fail("the rotation has ended with %v", err)
+	}
+}
+
 func (m *machine) isOutdated() error {
 	err := m.isReady()
 	if err == nil || !strings.Contains(err.Error(), "outdated") {
@@ -188,6 +195,38 @@ func TestTheFirstNodeAfterAPowerCutServesButDoesNotRotateTheKey(t *testing.T) {
 		b.start()
 		c.start()
 		w.within(time.Minute, "all see all", w.allSeeAll)
+	})
+}
+
+func TestNodesThatReturnFromALongPowerCutDoNotRotateTheKeyWithoutTheOthers(t *testing.T) {
+	withOwnKeyrings(t, func(w *world, a, b, c *machine) {
+		for _, m := range w.machines {
+			m.crash()
+		}
+		time.Sleep(time.Hour)
+		a.start()
+		b.start()
+		w.within(time.Minute, "it serves", b.accepts("other"))
+		time.Sleep(time.Minute)
+		a.cannotRotateWithout(c)
+		a.rotateWithout(c)
+	})
+}
+
+func TestANewNodeDoesNotRotateTheKeyWithoutANodeThatFailedBeforeItJoined(t *testing.T) {
+	withOwnKeyrings(t, func(w *world, _, b, c *machine) {
+		b.stop()
+		c.crash()
+		time.Sleep(2 * time.Minute)
+		if err := os.RemoveAll(b.dir); err != nil {
+			w.t.Fatal(err)
+		}
+		b.copyKeyring(w.keys)
+		b.start()
+		w.within(time.Minute, "it serves", b.accepts("other"))
+		time.Sleep(time.Minute)
+		b.cannotRotateWithout(c)
+		b.rotateWithout(c)
 	})
 }
 

@@ -27,15 +27,26 @@ func (m *List) UnlistedPeers() []gossip.Peer {
 	})
 }
 
-// UnheardPeers returns the names of the unlisted peers that may still belong to the mesh.
-func (m *List) UnheardPeers() (names []string) {
+// UnheardPeers returns the names of the unlisted peers that probably still belong to the mesh. A peer of which no node
+// has a report counts for as long as it does for limits.
+func (m *List) UnheardPeers() []string {
+	return m.unlistedNames(func(p gossip.Peer) bool { return time.Since(p.Seen) >= absentFor || m.wasRemoved(p) })
+}
+
+// MissingPeers returns the names of the unlisted peers that are not known to have left the mesh. It includes
+// UnheardPeers, and is for changes that would lock out a peer that returns, such as after a long power cut.
+func (m *List) MissingPeers() []string { return m.unlistedNames(m.wasRemoved) }
+
+// unlistedNames returns the names of the unlisted peers that have not left. isGone decides about those of which no node
+// has a report.
+func (m *List) unlistedNames(isGone func(gossip.Peer) bool) (names []string) {
 	isSynced := m.isSynced()
 	for _, p := range m.UnlistedPeers() {
 		report := m.Roster.Find(p.Name)
 		switch {
 		case !p.Left.IsZero():
 		case report != nil && report.Phase == roster.Draining: // it was stopped
-		case report == nil && isSynced && m.seemsRemoved(p):
+		case report == nil && isSynced && isGone(p):
 		default:
 			names = append(names, p.Name)
 		}
@@ -56,13 +67,13 @@ func (m *List) Unreachable() []string {
 	return names
 }
 
-// seemsRemoved reports whether a peer of which no node has a report was removed from the mesh. The other explanation is
-// that all nodes have restarted since it failed. It then counts for as long as it does for limits.
-func (m *List) seemsRemoved(p gossip.Peer) bool {
+// wasRemoved reports whether a peer of which no node has a report was removed from the mesh. The other explanation is
+// that all nodes have restarted since it failed.
+func (m *List) wasRemoved(p gossip.Peer) bool {
 	knewIt := func(info Info) bool {
 		return info.Alive() && info.Report.ID != "" && info.Report.StartedAt <= p.Seen.UnixMilli()
 	}
-	return time.Since(p.Seen) >= absentFor || slices.ContainsFunc(m.All(), knewIt)
+	return slices.ContainsFunc(m.All(), knewIt)
 }
 
 // ExpectedNodes returns the names of the other nodes that should serve the route table.
