@@ -28,7 +28,7 @@ linters:
       rules:
         # The cores make decisions. They own no socket, file, goroutine or log.
         cores:
-          files: ["**/{auth,ban,crdt,dnszone,doctor,failover,issuance,kong,quota,roster,routetable,spill,telemetry,trend,trial}/**.go", "**/internal/*/{endpointset,owned,pemfile,printable,protofields,textfile}/*.go", "!$test"]
+          files: ["**/{auth,ban,crdt,dnszone,doctor,failover,issuance,kong,ledger,quota,roster,routetable,spill,telemetry,trend,trial}/**.go", "**/internal/*/{endpointset,owned,pemfile,printable,protofields,textfile}/*.go", "!$test"]
           deny:
             - {pkg: github.com/meshgw/meshgw/admin, desc: the cores are the lowest layer}
             - {pkg: github.com/meshgw/meshgw/dataplane, desc: the cores are the lowest layer}
@@ -236,7 +236,7 @@ linters:
   exclusions:
     rules:
       - {path: _test\.go, linters: [errcheck, unparam]}
-      - {path-except: '(auth|ban|crdt|dnszone|doctor|endpointset|owned|issuance|kong|routetable|quota|failover|roster|spill|telemetry|trial)/', linters: [forbidigo]}
+      - {path-except: '(auth|ban|crdt|dnszone|doctor|endpointset|owned|issuance|kong|ledger|routetable|quota|failover|roster|spill|telemetry|trial)/', linters: [forbidigo]}
       - {path: _test\.go, linters: [forbidigo]}
 
 formatters:

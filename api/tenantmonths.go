@@ -46,6 +46,12 @@ type TenantQuotaReset struct {
 	Limit string `json:"limit"` // The name of the limit, as in the tenant's usage.
 }
 
+// TenantExtra is what a tenant may use beyond a monthly quota in its current period.
+type TenantExtra struct {
+	Limit  string `json:"limit"`  // The name of the limit, as in the tenant's usage.
+	Amount *int64 `json:"amount"` // The extra requests or cost. It replaces an earlier amount, and 0 removes that.
+}
+
 // AllTenantUsage returns a page of what all tenants have used of their monthly quotas.
 func (c *Client) AllTenantUsage(ctx context.Context, q TenantUsageQuery) (TenantUsagePage, error) {
 	query := url.Values{}
@@ -72,4 +78,11 @@ func (c *Client) TenantUsageIn(ctx context.Context, name, month string) (TenantU
 // ResetTenantQuota gives a tenant its whole quota of one limit again, on all nodes.
 func (c *Client) ResetTenantQuota(ctx context.Context, name string, r TenantQuotaReset) (LimitReset, error) {
 	return changeTenants[LimitReset](ctx, c, tenantPath(name)+"/usage/reset", r, TenantOptions{})
+}
+
+// SetTenantExtra sets what a tenant may use beyond a monthly quota, in its current period and plan. It returns the
+// tenant's use of that quota.
+func (c *Client) SetTenantExtra(ctx context.Context, name, limit string, amount int64) (TenantQuota, error) {
+	extra := TenantExtra{Limit: limit, Amount: &amount}
+	return changeTenants[TenantQuota](ctx, c, tenantPath(name)+"/usage/extra", extra, TenantOptions{})
 }

@@ -17,7 +17,7 @@ type TenantUsage struct {
 	Limits []TenantQuota `json:"limits"`
 
 	Month      string   `json:"month,omitempty"`     // The month that was asked for, such as `2027-01`.
-	Incomplete bool     `json:"incomplete,omitzero"` // Whether counts of that month may be missing.
+	Incomplete bool     `json:"incomplete,omitzero"` // Whether monthly counts may be missing.
 	Warnings   []string `json:"warnings,omitempty"`  // What is missing, and why.
 }
 
@@ -26,8 +26,8 @@ type TenantQuota struct {
 	Name      string    `json:"name"`            // The name of the limit. The limit in a tenant's own definition is called `tenant/NAME`.
 	Rate      string    `json:"rate"`            // The rate that applies to the tenant, as in the route file.
 	Cost      string    `json:"cost,omitempty"`  // What the limit counts, as in the route file. It is absent if the limit counts requests.
-	Limit     int64     `json:"limit"`           // The whole quota. For an hourly or daily limit, it is the burst.
-	Used      int64     `json:"used"`            // The amount that is spent or reserved. For an hourly or daily limit, it falls as the quota refills.
+	Limit     int64     `json:"limit"`           // The whole quota, including `extra` but not the overage that the plan allows. For an hourly or daily limit, it is the burst.
+	Used      int64     `json:"used"`            // The amount that is spent. For an hourly or daily limit, it includes reservations, and falls as the quota refills.
 	Remaining int64     `json:"remaining"`       // The amount that is left. It is never negative.
 	Resets    time.Time `json:"resets,omitzero"` // When a monthly quota starts again. It is absent for other limits.
 	Scope     string    `json:"scope"`           // One of `mesh`, `region` and `node`. With `region`, the amounts are those of the region with the highest use. With `node`, they are those of the node that has answered.
@@ -36,6 +36,9 @@ type TenantQuota struct {
 	Plan  string    `json:"plan,omitempty"` // With `month`, the plan in `plan_rates` that the count belongs to. It is absent for the count that all other plans share.
 	From  time.Time `json:"from,omitzero"`  // With `month`, when the period begins according to the tenant's current billing day. It ends at `resets`.
 	Reset bool      `json:"reset,omitzero"` // With `month`, whether the quota was reset. `used` is then the amount since the last reset.
+
+	Extra   int64 `json:"extra,omitzero"`   // The extra amount that the tenant has got for this period.
+	Overage int64 `json:"overage,omitzero"` // By how much `used` exceeds `limit`, if the plan is in `plan_overage`.
 }
 
 // TenantUsage returns the usage of a stored tenant, or of a tenant in the route table.

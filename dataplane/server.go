@@ -248,6 +248,7 @@ func (s *Server) handle(x *exchange.Exchange) {
 	x.BeginResponse(&s.responsePool)
 	switch {
 	case ok:
+		s.limits.SettleUpgrade(x)
 		s.responder.Send(x)
 	case own != nil && x.Result.Problem == nil:
 		s.responder.SendFromFeature(x, own)

@@ -14,7 +14,7 @@ import (
 const failedMembersService = "failed-members"
 
 // FailedMembers implements admin.FailedMemberLister. Gossip does not tell a new node of the members that failed before
-// it joined, so the other nodes are asked for those members.
+// it joined, so the other nodes are asked for those members. The ledger adds the nodes that gossip has forgotten.
 func (n *Node) FailedMembers(ctx context.Context) []api.Member {
 	failed := n.ownFailedMembers()
 	isListed := map[string]bool{}
@@ -28,9 +28,17 @@ func (n *Node) FailedMembers(ctx context.Context) []api.Member {
 			failed = append(failed, m)
 		}
 	}
+	for _, name := range n.lostNodes() {
+		if !slices.ContainsFunc(failed, func(m api.Member) bool { return m.Name == name }) {
+			failed = append(failed, api.Member{Name: name, Status: api.MemberFailed})
+		}
+	}
 	slices.SortFunc(failed, func(a, b api.Member) int { return cmp.Compare(a.Name, b.Name) })
 	return failed
 }
+
+// lostNodes returns the names of the nodes that are gone, and whose last counts of monthly quotas may be missing.
+func (n *Node) lostNodes() []string { return n.limitState.Books().LostNodes(n.limitMesh.Peers()) }
 
 func (n *Node) ownFailedMembers() []api.Member {
 	failed := []api.Member{}
@@ -45,6 +53,11 @@ func (n *Node) ownFailedMembers() []api.Member {
 // RemoveMember implements admin.MemberRemover.
 func (n *Node) RemoveMember(name string) (api.Member, error) {
 	member, ok := n.findMember(name)
+	// Only the ledger remembers the node if gossip has forgotten it, or if another node has taken its name.
+	if (!ok || member.Status == api.MemberAlive) && slices.Contains(n.lostNodes(), name) {
+		n.limitState.Books().EndNode(name, n.limitMesh.Peers())
+		return api.Member{Name: name, Status: api.MemberFailed}, nil
+	}
 	if !ok {
 		return api.Member{}, api.NewProblem(
 			http.StatusNotFound,
@@ -69,6 +82,7 @@ func (n *Node) RemoveMember(name string) (api.Member, error) {
 			err,
 		)
 	}
+	n.limitState.Books().EndNode(name, n.limitMesh.Peers())
 	// No event of Serf deletes the report of a peer that this node has not heard from.
 	if report := n.members.Roster.Find(name); report != nil && isMissing {
 		n.members.Roster.Delete(report.ID)

@@ -53,6 +53,7 @@ func (n *Node) billingCalls() []admincalls.Call {
 				return n.resetTenantQuota(r.Context(), r.PathValue("name"), ask.Limit, r.Caller.Name)
 			}),
 		},
+		n.extraCall(),
 	})
 }
 

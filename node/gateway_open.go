@@ -212,6 +212,7 @@ func (g *gateway) createParts() (err error) {
 		gossipPort: gossipPort{self, g.mesh, g.members},
 		reach:      g.reach,
 		absent:     members.NewAbsentPeers(self.Config.Gossip),
+		hasData:    func() bool { return g.startup.IsDone() && !g.record.IsIncomplete() },
 	}
 	g.limiter = limits.Config{
 		ReclaimAfter: self.Config.Gossip.ReclaimLimitsAfter,
@@ -321,6 +322,7 @@ func (g *gateway) tableHooks() table.Hooks {
 		MemberSynced:      g.mesh.Synced(routesState),
 		UnknownRegions:    g.unknownRegions,
 		WithoutMonths:     func() []string { return members.Before(roster.LimitPlans, g.members.All()) },
+		WithoutOverage:    func() []string { return members.Before(roster.LimitLedger, g.members.All()) },
 		AdminAddress:      func() string { return g.ports.Bound.Admin },
 		MissingSecrets:    g.secrets.Missing,
 		LacksForListeners: g.tableListeners.Lacks,

@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/node/internal/books"
 	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/node/limits"
@@ -19,8 +20,9 @@ import (
 type limitMesh struct {
 	gossipPort
 
-	reach  *reach.Monitor
-	absent *members.AbsentPeers
+	reach   *reach.Monitor
+	absent  *members.AbsentPeers
+	hasData func() bool // the node has started, and has the data of its mesh
 }
 
 // Members returns the nodes that can be homes of keys, and those that could.
@@ -118,3 +120,29 @@ func (g limitMesh) MayCreateSecret(waited time.Duration) bool {
 
 // hasPeers reports whether another node is alive. After "serf join", that is so before the node has saved any peer.
 func (g limitMesh) hasPeers() bool { return len(g.liveIDs()) > 0 }
+
+// Peers implements books.Mesh.
+func (g limitMesh) Peers() (peers []books.Peer) {
+	for _, info := range g.members.All() {
+		m := info.Member
+		isMember := info.Alive() || m.Status == api.MemberFailed
+		if !m.Node || m.Self || !isMember {
+			continue
+		}
+		peer := books.Peer{Name: m.Name, RTT: m.RTT, IsAlive: info.Alive()}
+		if info.Report.ID != "" {
+			peer.ID = limits.NodeID(info.Report.ID)
+			peer.IsOlder = info.Report.LimitMessages < roster.LimitLedger
+		}
+		peers = append(peers, peer)
+	}
+	return peers
+}
+
+// Call implements books.Mesh.
+func (g limitMesh) Call(ctx context.Context, node, service string, request []byte) ([]byte, error) {
+	return g.mesh.Call(ctx, node, service, request)
+}
+
+// KnowsAllNodes reports whether this node has the data of its mesh, and has heard of all its former peers.
+func (g limitMesh) KnowsAllNodes() bool { return g.hasData() && len(g.members.UnheardPeers()) == 0 }

@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/config"
 	"github.com/meshgw/meshgw/node/internal/availability"
+	"github.com/meshgw/meshgw/node/internal/books"
 	"github.com/meshgw/meshgw/node/internal/endpointtraffic"
 	"github.com/meshgw/meshgw/node/internal/meshroutes"
 	"github.com/meshgw/meshgw/node/internal/requests"
@@ -137,6 +138,7 @@ func (n *Node) services() map[string]gossip.Service {
 
 		failedMembersService: func([]byte) ([]byte, error) { return json.Marshal(n.ownFailedMembers()) },
 
+		books.Service:          func(q []byte) ([]byte, error) { return n.limitState.Books().Serve(q) },
 		tenantUsageService:     n.serveTenantUsage,
 		tenants.ConfirmService: func(q []byte) ([]byte, error) { return n.tenants.ServeConfirm(q) },
 		secrets.ConfirmService: func(q []byte) ([]byte, error) { return n.secrets.ServeConfirm(q) },

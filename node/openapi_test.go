@@ -213,6 +213,12 @@ func (d *description) changeTenants() {
 	d.call("GET /v1/tenant-usage?month=2020-01", "", http.StatusNotFound)
 	d.call("POST /v1/tenants/acme/usage/reset", `{"limit": "none"}`, http.StatusNotFound)
 	d.call("POST /v1/tenants/acme/usage/reset", `{"limit": "calls"}`, http.StatusOK)
+	sold := `{"routes": [{"name": "sold", "match": [{"path": "/sold"}], "respond": {"status": 204},
+		"auth": [{"api_key": {}}], "plans": ["pro"], "limits": ["calls"]}]}`
+	d.call("POST /v1/routes?now=true", sold, http.StatusOK)
+	d.call("POST /v1/tenants/acme/usage/extra", `{"limit": "calls", "amount": 50}`, http.StatusOK)
+	d.call("POST /v1/tenants/acme/usage/extra", `{"limit": "calls", "amount": -1}`, http.StatusUnprocessableEntity)
+	d.call("POST /v1/tenants/acme/usage/extra", `{"limit": "none", "amount": 50}`, http.StatusNotFound)
 	d.call("GET /v1/tenant-usage", "", http.StatusOK)
 	d.call("GET /v1/tenants/initech/usage", "", http.StatusNotFound)
 	d.call("GET /v1/tenant-export?after=revoked:", "", http.StatusOK)

@@ -12,6 +12,7 @@ const (
 	routesState       = "routes"
 	healthState       = "health"
 	limitsState       = "limits"
+	ledgerState       = "ledger"
 	bansState         = "bans"
 	rotationState     = "asks"
 	trialsState       = "trials"
@@ -53,6 +54,13 @@ func (g *gateway) stateRows() []states.Row {
 			State:       g.limitState,
 			File:        g.limitState.File(),
 			Receive:     g.limiter.Receive,
+			BeforeReady: true,
+			Backup:      states.BackedUp,
+		},
+		{
+			Name:        ledgerState,
+			State:       g.limitState.Books(),
+			File:        g.limitState.Books().File(),
 			BeforeReady: true,
 			Backup:      states.BackedUp,
 		},

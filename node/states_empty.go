@@ -11,6 +11,7 @@ import (
 	"github.com/meshgw/meshgw/internal/state/states"
 	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/certificates"
+	"github.com/meshgw/meshgw/node/internal/books"
 	"github.com/meshgw/meshgw/node/internal/endpointsets"
 	"github.com/meshgw/meshgw/node/internal/secrets"
 	"github.com/meshgw/meshgw/node/internal/tenants"
@@ -28,6 +29,10 @@ var emptyRows = map[string]func(node string) states.Row{
 	limitsState: func(string) states.Row {
 		state := limits.NewEmptyState(time.Now)
 		return states.Row{State: state, File: state.File()}
+	},
+	ledgerState: func(string) states.Row {
+		counts := books.New(time.Now)
+		return states.Row{State: counts, File: counts.File()}
 	},
 	bansState: func(string) states.Row {
 		list := bans.NewEmpty()

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"testing"
@@ -18,7 +19,9 @@ import (
 	"github.com/meshgw/meshgw/ban"
 	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/internal/enroll"
+	"github.com/meshgw/meshgw/internal/ledger"
 	"github.com/meshgw/meshgw/internal/state/endpointset"
 	"github.com/meshgw/meshgw/internal/state/owned"
 	"github.com/meshgw/meshgw/internal/state/retiredkeys"
@@ -177,6 +180,7 @@ func generators() map[string]generator {
 	return map[string]generator{
 		routesState:       {write: writeRoutes},
 		limitsState:       {write: writeUsage},
+		ledgerState:       {write: writeLedger},
 		bansState:         {write: writeBan},
 		endpointSetsState: {write: writeOwned(endpointSetEntry)},
 		secretsState:      ofOwnedMap,
@@ -245,6 +249,38 @@ func writeUsage(t *rapid.T, node testNode, state states.State) {
 		Charged:     int64(rapid.IntRange(1, 1000).Draw(t, "charged")),
 		At:          time.Now().Truncate(time.Second),
 	}})
+}
+
+// writeLedger lets a new process count, and take any of the steps that change a ledger.
+func writeLedger(t *rapid.T, node testNode, state states.State) {
+	now := ledger.Now{Wall: time.Now()}
+	month := billing.MonthAt(now.Wall)
+	id := ledger.ProcessID(rand.Uint64() | 1)
+	l := ledger.New(ledger.Process{ID: id, Node: uint64(limits.NodeID(node.id)), Name: node.name}, 8)
+	all, err := state.Delta(nil)
+	mustSucceed(t, errors.Join(err, l.Restore(now, all)))
+	entries := []ledger.Entry{{
+		Slot:   ledger.Slot{Key: rapid.Uint64Range(1, 12).Draw(t, "key"), Reset: int64(anyValue.Draw(t, "reset") - 1)},
+		Limit:  1,
+		Amount: rapid.Int64Range(-2, 1000).Draw(t, "amount"),
+	}}
+	l.Beat(now)
+	l.Seal(now, month, entries)
+	switch rapid.IntRange(0, 4).Draw(t, "step") {
+	case 1:
+		now.Elapsed = time.Minute
+		l.Fold(now)
+	case 2:
+		l.Stop(now)
+	case 3:
+		l.RequireOpening()
+		entries[0].Amount = 5000
+		l.Open(map[billing.Month][]ledger.Entry{month: entries})
+	case 4:
+		change, err := l.ExtraChange(now, month, entries[0].Key, int64(anyValue.Draw(t, "extra")))
+		mustSucceed(t, errors.Join(err, l.Merge(now, change)))
+	}
+	mustSucceed(t, state.Merge(l.Snapshot(now)))
 }
 
 func writeBan(t *rapid.T, node testNode, state states.State) {

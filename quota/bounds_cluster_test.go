@@ -21,6 +21,8 @@ type cluster struct {
 	limits []*quota.Limit
 	nodes  []*process
 	out    quota.Output
+	counts []count                    // of monthly quotas, at all nodes
+	raised map[quota.Key]*quota.Limit // the limits of the keys that have an extra amount
 
 	spansContinents bool // the members name their regions, which are as far apart as betweenContinents says
 }
@@ -42,6 +44,8 @@ type process struct {
 	members   []quota.Member // as the engine knows them
 	cutSince  map[int]time.Duration
 	disk      []quota.Record
+	ledger    *fakeLedger
+	reserved  map[quota.Key][]int64 // the open reservations
 	nextPush  time.Duration
 	isPushDue bool
 	fetchedAt time.Duration // no record of another node arrives earlier
@@ -187,7 +191,7 @@ func (c *cluster) pushDueRecords(p *process) {
 // syncRecords saves all records, and sends them to the other nodes.
 func (c *cluster) syncRecords(p *process) {
 	p.engine.NewRecords(c.now, c.wallTime(), nil)
-	p.disk = p.engine.Records(nil)
+	p.disk = p.engine.Records([]quota.Record{})
 	c.sendRecords(p, p.disk)
 }
 
@@ -281,6 +285,12 @@ func (c *cluster) startAlone(i int) *process {
 		p.gossip[i] = c.member(p, quota.Alive) // the engine learns its own region from the members
 	}
 	p.engine = quota.New(c.now, quota.Config{Self: quota.NodeID(i + 1), Incarnation: p.incarnation, Shards: 4})
+	p.reserved = map[quota.Key][]int64{}
+	p.ledger = &fakeLedger{cluster: c, used: map[quota.Key]int64{}}
+	if p.disk != nil {
+		p.ledger.exchange(p, 0)
+	}
+	p.engine.UseLedger(p.ledger)
 	p.engine.Configure(c.now, c.limits)
 	p.engine.NewRecords(c.now, c.wallTime(), nil)
 	for _, r := range p.disk {
@@ -298,6 +308,8 @@ func (c *cluster) join(p *process) {
 	c.wake(p, c.now)
 	c.at(p, 500*ms, func() { p.isServing = true })
 	c.every(p, 250*ms, func() { c.reviewMembers(p) })
+	c.at(p, 400*ms, func() { p.ledger.exchange(p, 0) })
+	c.every(p, time.Second, func() { p.ledger.exchange(p, 2*time.Second) })
 	c.every(p, 10*time.Second, func() { c.syncRecords(p) })
 }
 
@@ -354,7 +366,13 @@ func (c *cluster) anyNode() *process {
 	}
 }
 
-func (c *cluster) take(p *process, a quota.Ask, done func(allowed bool)) {
+func (c *cluster) take(p *process, a quota.Ask, answer func(allowed bool)) {
+	done := func(allowed bool) {
+		if a.Limit.Monthly && (allowed || a.Charge == quota.ChargeCallAlways) {
+			c.count(p, a)
+		}
+		answer(allowed)
+	}
 	d := p.engine.Take(c.now, []quota.Ask{a})
 	if d.Flush {
 		c.wake(p, c.now)

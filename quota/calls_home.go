@@ -95,6 +95,7 @@ func (pool *keyPool) applyCall(now time.Duration, call *wire.Call, mesh *meshSta
 	pool.lastReport = now
 	pool.fillPool(now, pool.budget(mesh))
 	pool.divideBurst(mesh)
+	pool.raiseTo(now, mesh.counted)
 	pool.adoptOverdraft(now)
 	o := pool.recovery().overdraft
 	overdrawn := o.at(now)
@@ -106,7 +107,6 @@ func (pool *keyPool) applyCall(now time.Duration, call *wire.Call, mesh *meshSta
 		pool.startRecovery().open.apply(now, call, &answer, pool.bucket.tokens-o.at(now))
 	}
 	pool.charged += int64(max(0, taken))
-	mesh.newPools.charge(pool, int64(taken))
 	hasUncountedChange := taken < 0 || (taken == 0 && o.at(now) != overdrawn)
 	if hasUncountedChange && pool.limit.durable() {
 		pool.charged++ // the change needs a new record, and a record replaces another only if its count is higher
@@ -152,11 +152,10 @@ func (pool *keyPool) isOverdrawn(now time.Duration) bool {
 }
 
 // payOverdraft takes the overdraft out of a pool that has refilled enough to cover it.
-func (pool *keyPool) payOverdraft(now time.Duration, mesh *meshState) {
+func (pool *keyPool) payOverdraft(now time.Duration) {
 	if pool.overdrawn(now) > 0 {
 		paid := pool.recovering.overdraft.pay(now)
 		pool.bucket.tokens -= paid
 		pool.charged += int64(paid)
-		mesh.newPools.charge(pool, int64(paid))
 	}
 }

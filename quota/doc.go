@@ -24,7 +24,7 @@
 // The prefix of a file names its subject. In reading order:
 //
 //	limit, key, decision   limits, their keys, and the outcome of a request
-//	month                  the keys, leases and times of monthly quotas
+//	month*                 the keys, leases and times of monthly quotas, and how they follow the ledger
 //	engine*, params        Engine and Poll; the settings and the main constants
 //	node_*                 a key at a node that uses it: Take, its lease, its reports, waiting requests
 //	home*                  a key at its home: the pool, its phases, and the answers to reports

@@ -26,8 +26,9 @@ type homes struct {
 	dueRecords    map[Key]struct{}
 	resets        map[Key]Record
 	wallClock     wallClock
-	compactedAt   time.Duration // see compactRecords
-	newPools      newPools
+	compactedAt   time.Duration         // see compactRecords
+	ledger        Ledger                // set before the engine is used, so requests read it without the lock
+	chargedAt     map[Key]time.Duration // when each monthly pool was created or last charged
 	audit         *audit
 	unknownLimits uint64 // reports on limits that are not configured here
 	hadLocalMonth bool   // a monthly quota was Local, so its usage is kept even if the limit has been removed
@@ -65,7 +66,8 @@ func newHomes(set *peers.Set, maxKeys int, keyShortages *shortages) homes {
 		byKey:      make(map[Key]*keyPool),
 		records:    make(records),
 		unrecorded: make(map[Key]struct{}),
-		newPools:   newPools{},
+		ledger:     noLedger{},
+		chargedAt:  make(map[Key]time.Duration),
 		audit:      newAudit(),
 		dueRecords: make(map[Key]struct{}),
 		resets:     make(map[Key]Record),
@@ -93,13 +95,19 @@ func (hs *homes) adapt(now time.Duration, k Key, pool *keyPool) {
 		hs.deletePool(now, k)
 	case l != pool.limit:
 		mesh := hs.meshState(now, k)
-		pool.rescale(now, l, &mesh)
+		pool.rescale(now, hs.limitOf(k, l), &mesh)
 	}
 }
 
 // poolOf returns the token pool of a key, and creates it if there is none. It returns nil if there is no
 // room. claim is the rate that a former home has leased to the node that asks.
 func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mesh *meshState) *keyPool {
+	if l.Monthly {
+		l = hs.limitOf(key, l)
+		hs.reviewMonthlyPool(now, key, l, mesh)
+		mesh.counted = hs.counted(key, l)
+		mesh.followsLedger = mesh.counted > 0 && !hs.ledger.NeedsRecords()
+	}
 	pool := hs.byKey[key]
 	if pool == nil {
 		if !hs.makeRoom(now) {
@@ -111,7 +119,7 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 		pool = newKeyPool(now, l, claim, mesh)
 		pool.charged = hs.chargedBefore(key, l)
 		if l.Monthly {
-			hs.newPools[pool] = earlyUse{since: now}
+			hs.chargedAt[key] = now
 		}
 		if !mesh.noRecentFailure && hs.members.hasMovedTo(hs.self, key, now) {
 			pool.assumeLostCount()
@@ -141,6 +149,7 @@ func (hs *homes) evictIdle(now time.Duration, most int) {
 		hs.most = 0
 		hs.byKey = maps.Collect(maps.All(hs.byKey))
 		hs.records = maps.Collect(maps.All(hs.records))
+		hs.chargedAt = maps.Collect(maps.All(hs.chargedAt))
 	}
 	n := hs.poolSearch.size(most)
 	before := len(hs.byKey)
@@ -162,7 +171,7 @@ func (hs *homes) evictIdle(now time.Duration, most int) {
 
 // forgetPool deletes the pool of k, without recording its count.
 func (hs *homes) forgetPool(k Key) {
-	delete(hs.newPools, hs.byKey[k])
+	delete(hs.chargedAt, k)
 	delete(hs.byKey, k)
 }
 
@@ -215,13 +224,13 @@ type meshState struct {
 	known           int     // nodes that count as members
 	noRecentFailure bool
 	noRecentChange  bool
-	isWhole         bool // see peers.View.IsWhole
 	maybePartition  bool // nodes failed recently and more may follow: a crash and a partition begin alike
 	standIn         bool // this node is not the home, but answers because some node cannot reach the home
 	period          time.Duration
 	peers           *peers.Set
 	audit           *audit
-	newPools        newPools
+	counted         float64 // the ledger's count of a monthly key; poolOf sets it
+	followsLedger   bool    // the ledger has the key, and the requests of all nodes
 	live            []*peers.Peer
 	draining        []*peers.Peer
 	reachable       int  // see peers.View.Reachable
@@ -245,13 +254,11 @@ func (hs *homes) meshState(now time.Duration, k Key) meshState {
 		period:          members.period,
 		peers:           hs.peers,
 		audit:           hs.audit,
-		newPools:        hs.newPools,
 		live:            members.Live,
 		reachable:       members.Reachable,
 		changesInOrder:  members.ChangesInOrder(now),
 		draining:        members.Draining,
 		unanswering:     hs.peers.Unanswering(),
-		isWhole:         members.IsWhole(now),
 		meetsNodes:      members.WasAlone && now-members.LastChangeAt < introductionTime,
 		spansRegions:    members.spansRegions,
 	}

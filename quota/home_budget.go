@@ -85,15 +85,12 @@ func (pool *keyPool) divideBurst(mesh *meshState) {
 
 // reserveForOthers reserves the part of a long quota that the other sides of a partition
 // may use; otherwise each side would grant the whole burst. The reserve returns to the
-// pool when the partition ends. What the others used arrives with their records.
+// pool when the partition ends. What the others used arrives with their records, or in the ledger.
 func (pool *keyPool) reserveForOthers(mesh *meshState) {
 	part := 1.0
 	rec := pool.recovery()
 	if !pool.limit.Open {
 		part = max(usableShare(mesh.liveFraction, pool.limit.Isolated), epsilon)
-	}
-	if rec.localShare == 1 && (part < 1 || mesh.isWhole) {
-		pool.noteSharedCount()
 	}
 	if part == rec.localShare {
 		return

@@ -57,9 +57,8 @@ type recovery struct {
 	surplus        overdraft
 	hasMovedExcess bool // surplus is what a former home had recorded beyond the burst: see adoptOverdraft
 
-	// These are only for a limit with Reserves.
-	open        openReservations
-	sharedCount float64 // see noteSharedCount
+	// This is only for a limit with Reserves.
+	open openReservations
 
 	// These are only for a slotPool.
 	hasStrangers bool          // a former home has named holders that this node did not know: see holdings
@@ -78,8 +77,7 @@ func (rec *recovery) isOver(now time.Duration) bool {
 		rec.shortSince == 0 &&
 		!rec.overdraft.matters(now) &&
 		!rec.surplus.matters(now) &&
-		!rec.open.matters(now) &&
-		rec.sharedCount == 0
+		!rec.open.matters(now)
 }
 
 // startRecovery returns the recovery state for writing, and creates it if there is none.

@@ -78,6 +78,7 @@ func (pool *keyPool) applyReport(
 		budget = pool.budget(mesh)
 	}
 	returned := pool.chargeUsage(now, holder, r, mesh, budget)
+	pool.raiseTo(now, mesh.counted) // after the charge, because the ledger may have these requests too
 	if r.Release {
 		holder.leased = false
 		holder.demand = 0
@@ -91,7 +92,7 @@ func (pool *keyPool) applyReport(
 		deny := min(pool.recovering.overdraft.timeUntil(now, pool.limit, pool.bucket.tokens, 1), 5*mesh.period)
 		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Deny: deny}, 0, true
 	}
-	pool.payOverdraft(now, mesh)
+	pool.payOverdraft(now)
 	if r.Starving {
 		holder.setWaiting(float64(r.Want))
 	}
@@ -212,8 +213,7 @@ func (pool *keyPool) chargeUsage(
 	used := max(r.Count-max(holder.charged, r.Base), 0) // up to Base, a former home has charged it
 	mesh.audit.record(now, pool, holder, used)
 	pool.charged += used
-	mesh.newPools.charge(pool, used)
-	back = out - float64(used)
+	back = max(out-float64(used), -pool.mostUnleased(mesh))
 	pool.bucket.tokens = max(min(pool.bucket.tokens+back, pool.capacity()), -pool.maxDebt(budget, mesh))
 	if r.Demand > 1.5*float64(holder.demand) {
 		holder.steadyReports = 0

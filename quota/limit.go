@@ -48,6 +48,10 @@ type Limit struct {
 	// Refunds says that requests are often refunded with ChargeBack. A node then returns its unused credit to the home,
 	// even if the limit is not a long quota.
 	Refunds bool
+
+	// ByTenant says that the limit counts by tenant alone. The Engine ignores it. A ledger that runs out of room keeps
+	// the counts of such limits longest.
+	ByTenant bool
 }
 
 // limitKind says how the home counts the use of a limit.

@@ -39,7 +39,7 @@ func (c *cluster) sendInTurn(a quota.Ask, requests int) (admitted int) {
 	return admitted
 }
 
-// wantUsed waits for the records, and checks what every running node knows of a key.
+// wantUsed waits for the ledger, and checks what every running node knows of a key.
 func (c *cluster) wantUsed(t *testing.T, a quota.Ask, least, most float64) {
 	t.Helper()
 	c.run(25 * time.Second)
@@ -376,16 +376,18 @@ func partThatWaits(l *quota.Limit, perSecond float64) float64 {
 	return float64(waits) / float64(requests)
 }
 
-func TestANewHomeKeepsTheUseFromBeforeItHadFetchedTheRecords(t *testing.T) {
+func TestWithoutALedgerAHomeGoesByTheLargestRecord(t *testing.T) {
 	l := monthly("calls", 1000)
 	wall := time.Unix(1_800_000_000, 0)
 	a := ask(l, "acme")
 	a.Key = new(quota.Secret).KeyAt(l, []byte("acme"), wall)
-	const fetchedAt = 10 * time.Second
+	const fetchedAt = 15 * time.Second
 	for _, counts := range [][]int64{{400}, {20, 400}, {400, 20}} {
 		e := lonely(l, 1, 1)
-		early := use(e, 0, 30, a)
-		e.NewRecords(fetchedAt, wall, nil)
+		use(e, 0, 30, a)
+		for now := 10 * time.Second; now < fetchedAt; now += 100 * ms {
+			e.Poll(now, new(quota.Output)) // the last requests are reported
+		}
 		for i, count := range counts {
 			e.MergeRecord(fetchedAt, wall, quota.Record{
 				Key:     a.Key,
@@ -397,36 +399,13 @@ func TestANewHomeKeepsTheUseFromBeforeItHadFetchedTheRecords(t *testing.T) {
 				Monthly: true,
 			})
 		}
-		if rest := use(e, fetchedAt, 900, a); early != 30 || rest != 570 {
-			t.Errorf("admitted %d requests before the records %v and %d after them, want 30 and 570", early, counts, rest)
+		if rest := use(e, fetchedAt, 900, a); rest != 600 {
+			t.Errorf("admitted %d requests after the records %v, want 600", rest, counts)
 		}
 	}
 }
 
-func TestANodeThatJoinsLateDoesNotAddUpTheRecordsOfSuccessiveHomes(t *testing.T) {
-	l := monthly("calls", 1000)
-	wall := time.Unix(1_800_000_000, 0)
-	a := ask(l, "acme")
-	a.Key = new(quota.Secret).KeyAt(l, []byte("acme"), wall)
-	first := quota.Record{Key: a.Key, Limit: l.RecordID(), Monthly: true, At: wall.Add(-time.Minute)}
-	second := first
-	first.Home, first.Charged, first.Taken = 2, 400, 400
-	second.Home, second.Charged, second.Taken = 3, 20, 420
-	const joinedAt = 10 * time.Minute
-	const fetchedAt = joinedAt + 10*time.Second
-	for _, records := range [][]quota.Record{{first, second}, {second, first}} {
-		e := lonely(l, 1, 1)
-		early := use(e, joinedAt, 30, a)
-		for _, r := range records {
-			e.MergeRecord(fetchedAt, wall, r)
-		}
-		if rest := use(e, fetchedAt, 900, a); early != 30 || rest != 550 {
-			t.Errorf("admitted %d requests before the records and %d after them, want 30 and 550", early, rest)
-		}
-	}
-}
-
-func TestANewHomeDoesNotAddTheRecordsToAHandoverThatIncludesThem(t *testing.T) {
+func TestANewHomeDoesNotAddTheLedgerToAHandoverThatIncludesThem(t *testing.T) {
 	l := monthly("calls", 1000)
 	c, a := newCluster(l), homedAt(t, l, 2)
 	c.stop(c.nodes[2])

@@ -202,6 +202,9 @@ func (m quotaCount) asRecordOf(sender *peers.Peer) formerRecord {
 func (hs *homes) mergeFormerRecord(now time.Duration, m formerRecord) {
 	wallTime := hs.wallClock.at(now)
 	l := hs.limits[m.limit]
+	if l != nil && !hs.writesRecords(l.Monthly) {
+		return // the handover itself raises the pool
+	}
 	hs.mergeRecord(now, wallTime, Record{
 		Key:         m.key,
 		Limit:       uint64(m.limit),

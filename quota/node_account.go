@@ -79,7 +79,8 @@ func (e *entry) chargeBack(now time.Duration, cost int64) {
 	}
 }
 
-// hasTokens reports whether anything is left in the whole mesh, as far as this node knows.
+// hasTokens reports whether anything is left in the whole mesh, as far as this node knows. It leaves out the
+// tokens that requests are waiting for here.
 func (e *entry) hasTokens(now time.Duration, members *membership) bool {
-	return e.failsOpen(now, members) || (now >= e.denyUntil && e.remaining() > 0)
+	return e.failsOpen(now, members) || (now >= e.denyUntil && e.remaining() > int64(len(e.waiters())))
 }

@@ -50,14 +50,24 @@ func (e *entry) mayAdmitAhead(now time.Duration, cost int64, members *membership
 	return e.hasPlentyLeft(now, members)
 }
 
-// hasPlentyLeft reports whether the pool probably has plentyLeft of the burst.
+// hasPlentyLeft reports whether the pool probably has plenty of tokens.
 func (e *entry) hasPlentyLeft(now time.Duration, members *membership) bool {
 	l := e.limit
 	left := e.estimatePool(now)
 	if e.denyUntil > 0 && l.isLenient(members.spansRegions) {
 		left = min(left, l.Rate*(now-e.denyUntil).Seconds()) // the earlier refill has repaid a debt
 	}
-	return left >= plentyLeft*l.Burst
+	return left >= l.plenty(members)
+}
+
+// plenty returns how many tokens must be left for a node to admit requests ahead. A part of a large monthly quota
+// would last for days, so it is enough there that the allowances of all nodes fit several times.
+func (l *Limit) plenty(members *membership) float64 {
+	part := plentyLeft * l.Burst
+	if !l.Monthly || !l.isLenient(members.spansRegions) {
+		return part
+	}
+	return min(part, plentyAllowances*float64(l.aheadAllowance(members))*float64(members.Known))
 }
 
 // refreshLevel adds the refill since the home's last answer to the level of an idle key, before a request is charged.

@@ -62,12 +62,13 @@ func (hs *homes) knownUnused(now time.Duration, k Key, l *Limit) float64 {
 		mesh := hs.meshState(now, k)
 		pool.fillPool(now, pool.budget(&mesh))
 		if l.Monthly {
-			return pool.monthlyLeft(now)
+			return min(pool.monthlyLeft(now), l.Burst-hs.counted(k, l))
 		}
 		return pool.bucket.tokens
 	}
+	hs.dropOldHints(now, k)
 	mostTaken := int64(l.Burst) + int64(hs.members.Known) - 1
-	unused := l.Burst
+	unused := l.Burst - hs.counted(k, l)
 	for _, r := range hs.records[k] {
 		r.Taken = min(r.Taken, mostTaken)
 		unused = min(unused, l.Burst-r.taken(hs.wallClock.at(now), l))

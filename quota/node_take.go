@@ -21,7 +21,25 @@ func (e *Engine) Take(now time.Duration, asks []Ask) Decision {
 	if len(asks) == 0 {
 		return Decision{Verdict: Allow}
 	}
-	now -= e.epoch
+	for i := range asks {
+		if e.homes.limitOf(asks[i].Key, asks[i].Limit) != asks[i].Limit {
+			return e.takeWithExtras(now-e.epoch, asks)
+		}
+	}
+	return e.takeByCharge(now-e.epoch, asks)
+}
+
+// takeWithExtras is Take for a request of which a key has an extra amount.
+func (e *Engine) takeWithExtras(now time.Duration, asks []Ask) Decision {
+	var room [MaxAsks]Ask
+	raised := append(room[:0], asks...)
+	for i := range raised {
+		raised[i].Limit = e.homes.limitOf(raised[i].Key, raised[i].Limit)
+	}
+	return e.takeByCharge(now, raised)
+}
+
+func (e *Engine) takeByCharge(now time.Duration, asks []Ask) Decision {
 	for i := range asks {
 		if e.mayGoByRecords(&asks[i]) {
 			e.startFromRecords(now, &asks[i])

@@ -58,6 +58,8 @@ const (
 	nearlyEmpty = 0.1
 	// If this part of the burst is left, a node admits requests before the home answers.
 	plentyLeft = 0.3
+	// For a lenient monthly quota, it is also enough that plentyAllowances of each node are left.
+	plentyAllowances = 3
 	// In a mesh of several regions, a node admits up to mostAhead such requests, and up to aheadBurstPart of the burst.
 	mostAhead      = 10.0
 	aheadBurstPart = 0.8

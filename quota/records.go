@@ -112,7 +112,7 @@ func (e *Engine) appendRecords(now time.Duration, wallTime time.Time, keys map[K
 		e.letOthersIn(&steps)
 		delete(e.homes.unrecorded, k)
 		if r, ok := e.homes.newRecord(now, wallTime, k); ok {
-			dst = e.homes.appendCorrections(now, &r, append(dst, r))
+			dst = append(dst, r)
 		}
 	}
 	return dst
@@ -120,8 +120,18 @@ func (e *Engine) appendRecords(now time.Duration, wallTime time.Time, keys map[K
 
 // noteCharge notes that a pool needs a new record.
 func (hs *homes) noteCharge(k Key, pool *keyPool) {
-	hs.unrecorded[k] = struct{}{}
 	pool.hasOwnUse = true
+	if pool.limit.Monthly {
+		hs.chargedAt[k] = pool.lastReport
+	}
+	if !hs.writesRecords(pool.limit.Monthly) {
+		if hs.needsHint(pool.lastReport, k, pool) {
+			hs.unrecorded[k] = struct{}{}
+			hs.dueRecords[k] = struct{}{}
+		}
+		return
+	}
+	hs.unrecorded[k] = struct{}{}
 	if float64(pool.charged-hs.ownRecord(k).Charged) >= recordedPart*pool.limit.Burst {
 		hs.dueRecords[k] = struct{}{}
 	}
@@ -175,16 +185,14 @@ func (e *Engine) ForgetRecord(r Record) {
 
 // MergeRecord processes a record that another node sent, or that this node stored before
 // it restarted. It reports whether the record was new. What another home charged is
-// also charged here, once. wallTime is the wall clock's time at now; a record from the future
+// also charged here, once, except that a monthly quota only goes by the largest record.
+// wallTime is the wall clock's time at now; a record from the future
 // counts as written now.
 func (e *Engine) MergeRecord(now time.Duration, wallTime time.Time, r Record) bool {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
 	if r.IsReset() {
 		return e.mergeReset(now-e.epoch, wallTime, r)
-	}
-	if e.homes.mergeCorrection(r) {
-		return true
 	}
 	isNew := e.homes.mergeRecord(now-e.epoch, wallTime, r)
 	if isNew {
@@ -194,8 +202,7 @@ func (e *Engine) MergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 }
 
 // recordSum has the home write a new record if its pool has counted more than any record shows. After a partition, only
-// the pool has the sum of what both sides have used, but the next home would go by the largest record. A monthly quota
-// also gets a new record if its pool has counted less: see appendCorrections.
+// the pool has the sum of what both sides have used, but the next home would go by the largest record.
 func (hs *homes) recordSum(now time.Duration, k Key) {
 	pool := hs.byKey[k]
 	if pool == nil || !pool.hasOwnUse || hs.members.homeOf(k) != hs.self {
@@ -203,9 +210,6 @@ func (hs *homes) recordSum(now time.Duration, k Key) {
 	}
 	recorded := hs.records.taken(k, hs.wallClock.at(now), pool.limit)
 	unrecorded := pool.taken(now) - recorded
-	if pool.limit.Monthly {
-		unrecorded = math.Abs(pool.count(now) - recorded)
-	}
 	if _, ok := hs.unrecorded[k]; !ok && unrecorded >= 1-epsilon {
 		pool.charged++ // a record replaces another only if its count is higher
 		hs.unrecorded[k] = struct{}{}
@@ -217,7 +221,10 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 	pool := hs.byKey[k]
 	if pool == nil {
 		r = hs.ownRecord(k)
-		return r, r.Monthly // deletePool has written it
+		return r, r.Monthly && hs.ledger.NeedsRecords() // deletePool has written it
+	}
+	if !hs.writesRecords(pool.limit.Monthly) && !hs.needsHint(now, k, pool) {
+		return r, false
 	}
 	mesh := hs.meshState(now, k)
 	pool.fillPool(now, pool.budget(&mesh))
@@ -287,15 +294,14 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 	return added
 }
 
-// restorePool sets the new pool of a long quota from the records. Such a pool never starts empty because of a crash: it
-// would take hours to refill.
+// restorePool sets the new pool of a long quota from the records or the ledger. Such a pool never starts empty because
+// of a crash: it would take hours to refill.
 func (hs *homes) restorePool(now time.Duration, k Key, pool *keyPool, mesh *meshState) {
 	pool.recovering = nil
 	pool.bucket = bucket{pool.limit.Burst, now}
 	if !hs.wallClock.wallTime.IsZero() {
-		pool.bucket.tokens -= hs.records.taken(k, hs.wallClock.at(now), pool.limit)
+		pool.bucket.tokens -= hs.knownUse(now, k, pool.limit)
 	}
-	pool.noteSharedCount()
 	pool.noteSurplus(now, -pool.bucket.tokens)
 	pool.bucket.tokens = max(pool.bucket.tokens, 0)
 	pool.updateSums()
@@ -321,9 +327,9 @@ func (pool *keyPool) noteSurplus(now time.Duration, tokens float64) {
 	}
 }
 
-// mostUnused returns how many tokens of a key can be left according to its records.
+// mostUnused returns how many tokens of a key can be left according to its records and the ledger.
 func (hs *homes) mostUnused(now time.Duration, k Key, l *Limit) float64 {
-	return l.Burst - hs.records.taken(k, hs.wallClock.at(now), l)
+	return l.Burst - hs.knownUse(now, k, l)
 }
 
 // pruneRecords checks the records of up to most keys and deletes those that have ended.
@@ -340,7 +346,7 @@ func (hs *homes) pruneRecords(now time.Duration, most int) {
 		}
 		kept := slices.DeleteFunc(rs, func(r Record) bool {
 			if r.Monthly {
-				return r.HasExpired(wallTime)
+				return r.HasExpired(wallTime) || hs.isOldHint(wallTime, &r)
 			}
 			l := hs.limits[limitID(r.Limit)]
 			return l == nil || r.taken(wallTime, l) == 0

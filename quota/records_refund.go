@@ -24,7 +24,7 @@ func (hs *homes) adoptCount(now time.Duration, pool *keyPool, m quotaCount) {
 		return
 	}
 	recorded := hs.records.taken(m.key, hs.wallClock.at(now), pool.limit)
-	taken := math.Round(max(m.missing, recorded-float64(m.refunded)))
+	taken := math.Round(max(m.missing, recorded-float64(m.refunded), hs.counted(m.key, pool.limit)))
 	unused := max(0, pool.limit.Burst-taken)
 	pool.bucket = bucket{keepOne(unused, pool.recovery().localShare), now}
 	if pool.recovering != nil { // see reserveForOthers

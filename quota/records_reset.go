@@ -89,7 +89,6 @@ func (hs *homes) refillPool(now time.Duration, k Key) {
 		rec.overdraft = overdraft{}
 		rec.surplus = overdraft{}
 		rec.reserved = 0
-		rec.sharedCount = 0
 		rec.localShare = 1 // the next report divides the burst again
 	}
 	unused := min(pool.capacity(), hs.mostUnused(now, k, pool.limit))

@@ -151,7 +151,8 @@ func (pool *keyPool) used(now time.Duration) float64 {
 }
 
 // Used returns how many tokens of a key's burst are used. Its cost does not depend on the number of keys. The key's home
-// knows the exact amount, and other nodes go by the records of a long quota. For a Local limit, it is this node's use.
+// knows the exact amount, and other nodes go by the records of a long quota or by the ledger. For a Local limit, it is
+// this node's use.
 func (e *Engine) Used(now time.Duration, wallTime time.Time, l *Limit, k Key) float64 {
 	now -= e.epoch
 	if l.Local {
@@ -168,9 +169,9 @@ func (e *Engine) Used(now time.Duration, wallTime time.Time, l *Limit, k Key) fl
 
 func (hs *homes) used(now time.Duration, k Key, l *Limit) float64 {
 	if pool := hs.byKey[k]; pool != nil && hs.hasCount(now, k, pool) {
-		return max(0, pool.used(now)-pool.leasedTokens(now, true))
+		return max(0, pool.used(now)-pool.leasedTokens(now, true), hs.counted(k, l))
 	}
-	return hs.records.taken(k, hs.wallClock.at(now), l)
+	return hs.knownUse(now, k, l)
 }
 
 // Stats counts events since the engine was created.

@@ -66,6 +66,10 @@ const LimitPlans = 4
 // of limits. Version 0.8.0 added it.
 const LimitRegions = 5
 
+// LimitLedger is the value of Node.LimitMessages from which a node counts monthly quotas in the ledger, and knows extra
+// amounts and overage. Version 0.9.0 added it.
+const LimitLedger = 6
+
 // OldestRelease is the oldest release whose nodes are supported in a mesh with this release.
 const OldestRelease = "0.5.0"
 

@@ -31,6 +31,10 @@ func compileLimit(l *Limit) *LimitRule {
 	r.compileCost(l)
 	r.TenantRates = r.compileOwnRates(l.TenantRates, "@")
 	r.PlanRates = r.compileOwnRates(l.PlanRates, "@plan:")
+	for plan, own := range r.PlanRates {
+		own.Overage = l.PlanOverage[plan]
+		own.Burst += own.Overage
+	}
 	return r
 }
 

@@ -55,6 +55,7 @@ func (l *Limit) withOwnRate(rate Rate) *Limit {
 	own.Rate = &rate
 	own.TenantRates = nil
 	own.PlanRates = nil
+	own.PlanOverage = nil
 	own.Weights = nil // all copies share the compiled weights
 	if l.Burst != nil {
 		factor := rate.perSecond() / l.Rate.perSecond()

@@ -196,6 +196,8 @@ type LimitRule struct {
 	TenantRates map[string]*LimitRule // by tenant: the limits that replace this limit, which have no Index
 	// PlanRates is like TenantRates, but by plan.
 	PlanRates map[string]*LimitRule
+	// Overage is the part of Burst that plan_overage adds to the monthly rate of a plan.
+	Overage int64
 }
 
 // KeyPart is one element of a limit's key.

@@ -103,6 +103,10 @@ type Limit struct {
 	// Allowed: statuses, classes or ranges, such as `401`, `2xx` or `200-399`.
 	// Default: every request counts.
 	Count []string `json:"count,omitzero"`
+
+	// How much a tenant may use beyond the monthly rate of its plan, by plan. The tenant's usage shows that rate as its
+	// `limit`, and the excess as `overage`. Each plan needs a monthly rate in `plan_rates`.
+	PlanOverage map[string]int64 `json:"plan_overage,omitempty"`
 }
 
 // Weight says what one token of a language model costs. If the weights are prices in dollars per million tokens, the

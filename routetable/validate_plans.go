@@ -18,6 +18,21 @@ func (v *validator) ownRates(l *Limit) {
 	for _, plan := range slices.Sorted(maps.Keys(l.PlanRates)) {
 		v.plan("plan_rates."+plan, plan)
 	}
+	v.planOverage(l)
+}
+
+func (v *validator) planOverage(l *Limit) {
+	if !v.Bounded("plan_overage", len(l.PlanOverage)) {
+		return
+	}
+	for _, plan := range slices.Sorted(maps.Keys(l.PlanOverage)) {
+		field := "plan_overage." + plan
+		if rate := l.PlanRates[plan]; rate.isMonthly() {
+			v.Range(field, l.PlanOverage[plan], 0, max(0, maxCount-rate.N))
+		} else {
+			v.errorf(field, "needs a monthly rate for the plan %q: add one to plan_rates, such as 10000/month", plan)
+		}
+	}
 }
 
 func (v *validator) namedRates(l *Limit, key string, rates map[string]Rate) {

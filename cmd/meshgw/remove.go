@@ -25,6 +25,9 @@ With --failed, the command removes every failed member, including those that fai
 the node at --admin joined. Don't use it during a network partition, when running nodes are
 listed as failed too.
 
+Reports of monthly usage are incomplete while a node that has not stopped in good order is
+missing, even after the mesh has forgotten it. remove accepts such nodes, and ends that.
+
 Without --revoke, a running node can't be removed, and a removed node joins again if it is
 started again.
 

@@ -26,7 +26,7 @@ routes whose 'plans' list its plan.`,
 	},
 		tenantCreateCommand(), tenantPutCommand(), tenantShowCommand(), tenantListCommand(), tenantKeyCommand(),
 		tenantSuspendCommand(), tenantResumeCommand(), tenantRemoveCommand(), tenantExportCommand(),
-		tenantImportCommand(), tenantUsageCommand(), tenantResetCommand(),
+		tenantImportCommand(), tenantUsageCommand(), tenantExtraCommand(), tenantResetCommand(),
 	)
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 
@@ -56,6 +57,7 @@ plan. A period belongs to the month of its last day. The mesh keeps the previous
 		if err != nil {
 			return err
 		}
+		printWarnings(cmd.ErrOrStderr(), strings.Join(usage.Warnings, "\n"))
 		return show(cmd.OutOrStdout(), output.value, usage, printTenantUsage)
 	})
 }
@@ -87,6 +89,39 @@ func showMonthOfTenant(cmd *cobra.Command, client *api.Client, name, month, form
 		return writeUsageCSV(cmd.OutOrStdout(), usageAsList(usage))
 	}
 	return printUsageList(cmd.OutOrStdout(), usageAsList(usage))
+}
+
+func tenantExtraCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "extra NAME LIMIT AMOUNT",
+		Short: "Raise a tenant's monthly quota for the current period",
+		Long: `extra sets how much the tenant may use beyond a monthly quota that counts by tenant alone.
+What the tenant has used stays in its usage. The amount ends with the current period, and
+belongs to the tenant's current plan.
+
+The amount replaces an earlier amount, so the command can be repeated. 0 removes it.`,
+		Example: "  meshgw tenant extra acme calls 5000",
+		Args:    cobra.ExactArgs(3),
+	}
+	output := addOutputFlag(cmd, "text", "json")
+	return withClient(cmd, func(client *api.Client, args []string) error {
+		if err := checkTenantName(args[0]); err != nil {
+			return err
+		}
+		amount, err := strconv.ParseInt(args[2], 10, 64)
+		if err != nil || amount < 0 {
+			return fmt.Errorf("%w: AMOUNT: expected a whole number, such as 5000, got %q", errUsage, args[2])
+		}
+		quota, err := client.SetTenantExtra(cmd.Context(), args[0], args[1], amount)
+		if err != nil {
+			return asUsageError(err)
+		}
+		return show(cmd.OutOrStdout(), output.value, quota, func(w io.Writer, q api.TenantQuota) error {
+			printf(w, "tenant %s has a quota of %d for %s until %s, of which %d are extra\n",
+				args[0], q.Limit, q.Name, q.Resets.Format(time.RFC3339), q.Extra)
+			return nil
+		})
+	})
 }
 
 func tenantResetCommand() *cobra.Command {

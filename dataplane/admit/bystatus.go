@@ -10,6 +10,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/grpc"
 	"github.com/meshgw/meshgw/dataplane/internal/statuscount"
 	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -24,19 +25,36 @@ func (checker *Limits) Settle(x *exchange.Exchange, now time.Time, err error) {
 	}
 }
 
+// SettleUpgrade settles a request that switches protocols. Its connection may outlast this process or the month.
+func (checker *Limits) SettleUpgrade(x *exchange.Exchange) {
+	if len(x.Scratch.Tally.Open) > 0 && x.Attempt.Response.Status == http.StatusSwitchingProtocols {
+		checker.settle(x, http.StatusSwitchingProtocols)
+	}
+}
+
 func (checker *Limits) settle(x *exchange.Exchange, status int) {
 	tally := &x.Scratch.Tally
 	for i := range tally.Open {
-		e := &tally.Open[i]
-		if !e.IsDue(status, x.Result.Status) {
-			continue
-		}
-		d := checker.Limiter.Take(tally.Single(e.Ask, e.Ask.Charge))
-		if d.First && e.Ask.Charge == quota.ChargeAlways {
-			checker.Limiter.Name(e.Ask.Key, x.LimitSubjectName(e.Key))
-		}
+		checker.settleEntry(x, &tally.Open[i], status)
 	}
 	tally.Open = tally.Open[:0]
+}
+
+func (checker *Limits) settleEntry(x *exchange.Exchange, e *statuscount.Entry, status int) {
+	isDue := e.IsDue(status, x.Result.Status)
+	isRefund := e.Ask.Charge == quota.ChargeBack
+	var amount int64
+	if isDue != isRefund {
+		amount = 1
+	}
+	billing.Add(checker.Limiter, &e.Ask, amount-e.Advance)
+	if !isDue {
+		return
+	}
+	d := checker.Limiter.Take(x.Scratch.Tally.Single(e.Ask, e.Ask.Charge))
+	if d.First && !isRefund {
+		checker.Limiter.Name(e.Ask.Key, x.LimitSubjectName(e.Key))
+	}
 }
 
 // countedStatus returns the status by which a request counts.
@@ -87,21 +105,30 @@ func hasReachedDeadline(x *exchange.Exchange, now time.Time) bool {
 	return !deadline.IsZero() && deadline.Sub(now) <= deadlineSlack
 }
 
-// expectRefunds notes which of the charged asks may have to be refunded.
-func expectRefunds(x *exchange.Exchange, charged []quota.Ask) {
+// countAdmitted counts a request at the monthly quotas that count every status. It notes which of the other charged
+// asks may have to be refunded.
+func (checker *Limits) countAdmitted(x *exchange.Exchange, charged []quota.Ask) {
 	for l := range x.Limits {
-		if l.Count == nil {
+		rate := l.Quotas[0]
+		if l.Count == nil && !rate.Monthly {
 			continue
 		}
-		if i := slices.IndexFunc(charged, func(a quota.Ask) bool { return a.Limit == l.Quotas[0] }); i >= 0 {
-			awaitStatus(x, l, charged[i], quota.ChargeBack)
+		switch i := slices.IndexFunc(charged, func(a quota.Ask) bool { return a.Limit == rate }); {
+		case i < 0:
+		case l.Count == nil:
+			billing.Add(checker.Limiter, &charged[i], 1)
+		default:
+			awaitStatus(x, l, charged[i], quota.ChargeBack).Advance = billing.Advance(checker.Limiter, &charged[i], 1)
 		}
 	}
 }
 
-func awaitStatus(x *exchange.Exchange, l *live.Limit, ask quota.Ask, then quota.Charge) {
+// awaitStatus adds an entry to the tally. The result is valid until the next call.
+func awaitStatus(x *exchange.Exchange, l *live.Limit, ask quota.Ask, then quota.Charge) *statuscount.Entry {
 	ask.Charge = then
-	x.Scratch.Tally.Open = append(x.Scratch.Tally.Open, statuscount.Entry{Ask: ask, Key: l.Key, Statuses: l.Count})
+	tally := &x.Scratch.Tally
+	tally.Open = append(tally.Open, statuscount.Entry{Ask: ask, Key: l.Key, Statuses: l.Count, Shadow: l.Shadow})
+	return &tally.Open[len(tally.Open)-1]
 }
 
 // checkGuesses rejects a request whose client has used up a limit on guesses. It runs before any credentials are
@@ -163,16 +190,36 @@ func (checker *Limits) rateAsk(x *exchange.Exchange, l *live.Limit) quota.Ask {
 	return quota.Ask{Limit: l.Quotas[0], Key: checker.keyOf(x, l, l.Quotas[0], x.Scratch.LimitSubject)}
 }
 
-// settleGuess charges a request that authentication has rejected. It runs before the response is sent, so the
-// client's next guess finds the charge.
+// settleGuess charges a request that authentication has rejected. It returns when the key's home has counted the
+// request, so the client's next guess finds the charge at any node that it has used.
 func (checker *Limits) settleGuess(x *exchange.Exchange) {
 	tally := &x.Scratch.Tally
-	switch status := x.Result.Problem.StatusCode(); {
+	status := x.Result.Problem.StatusCode()
+	switch {
 	case tally.WrongCredentials && status < http.StatusInternalServerError:
-		checker.settle(x, http.StatusUnauthorized) // even if the client gets another method's redirect or 403
+		status = http.StatusUnauthorized // even if the client gets another method's redirect or 403
 	case status == http.StatusUnauthorized: // the request has no credentials
 		tally.Open = tally.Open[:0]
-	default:
-		checker.settle(x, status)
 	}
+	for i := range tally.Open {
+		e := &tally.Open[i]
+		isHeld := !e.Shadow && e.IsDue(status, x.Result.Status)
+		if !isHeld || !checker.chargeAtHome(x, e) {
+			checker.settleEntry(x, e, status)
+		}
+	}
+	tally.Open = tally.Open[:0]
+}
+
+// chargeAtHome takes a token as an ordinary request does, and reports whether it got the token.
+func (checker *Limits) chargeAtHome(x *exchange.Exchange, e *statuscount.Entry) bool {
+	d := checker.takeOwn(x, x.Scratch.Tally.Single(e.Ask, quota.ChargeIfLeft))
+	if d.First {
+		checker.Limiter.Name(e.Ask.Key, x.LimitSubjectName(e.Key))
+	}
+	if d.Verdict != quota.Allow {
+		return false
+	}
+	billing.Add(checker.Limiter, &e.Ask, 1)
+	return true
 }

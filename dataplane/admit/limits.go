@@ -56,7 +56,7 @@ func (checker *Limits) Check(x *exchange.Exchange) bool {
 		return reject(x)
 	}
 	x.HeldLimits = taken
-	expectRefunds(x, taken)
+	checker.countAdmitted(x, taken)
 	checker.countShadows(x)
 	return true
 }

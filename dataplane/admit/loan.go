@@ -91,7 +91,7 @@ func noteWait(x *exchange.Exchange, delaying *quota.Limit, began time.Time, outc
 		return
 	}
 	for l := range x.Limits {
-		if slices.Contains(l.Quotas, delaying) {
+		if l.Name == delaying.Name {
 			x.NoteLimitWait(l, began, outcome)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -31,19 +32,30 @@ func (checker *Limits) countShadow(x *exchange.Exchange, l *live.Limit, subject 
 		}
 		switch {
 		case d.Verdict == quota.Wait: // the request does not
-			checker.Pending.Go(func() {
-				countShadowDecision(l, checker.Limiter.Wait(d.Ticket, func() bool { return false }))
-			})
+			checker.countShadowLater(l, ask, d.Ticket)
 			return held
 		case d.Verdict == quota.Deny:
 			countShadowDecision(l, d)
 			return held
 		case q.Slots > 0:
 			held = append(held, ask)
+		default:
+			billing.Add(checker.Limiter, &ask, 1)
 		}
 	}
 	countShadowDecision(l, quota.Decision{Verdict: quota.Allow})
 	return held
+}
+
+// countShadowLater counts the decision on a ticket in the background.
+func (checker *Limits) countShadowLater(l *live.Limit, ask quota.Ask, t quota.Ticket) {
+	checker.Pending.Go(func() {
+		d := checker.Limiter.Wait(t, func() bool { return false })
+		countShadowDecision(l, d)
+		if d.Verdict == quota.Allow {
+			billing.Add(checker.Limiter, &ask, 1)
+		}
+	})
 }
 
 func countShadowDecision(l *live.Limit, d quota.Decision) {

@@ -118,7 +118,13 @@ func (p *Table) addLimits(old *Table, trial string) {
 		live := &Tenant{TenantRule: t}
 		if t.N > 0 || t.Concurrency > 0 {
 			name := TenantLimit(t.Name)
-			base := quota.Limit{Name: name, Hold: quota.HoldAuto, Isolated: tenantIsolated, Trial: trial}
+			base := quota.Limit{
+				Name:     name,
+				Hold:     quota.HoldAuto,
+				Isolated: tenantIsolated,
+				Trial:    trial,
+				ByTenant: true,
+			}
 			limit := newLimit(before[name], nil, base, &routetable.LimitRule{
 				N:           t.N,
 				Per:         t.Per,
@@ -170,6 +176,7 @@ func quotaSettings(r *routetable.LimitRule, trial string) quota.Limit {
 		Open:     r.OpenAlone,
 		Trial:    trial,
 		Refunds:  len(r.Spec.Count) > 0,
+		ByTenant: r.CountsByTenantAlone(),
 	}
 }
 

@@ -7,6 +7,7 @@ type Count struct {
 	Limit    uint64 // as in quota.Record
 	Used     int64  // since the last reset
 	WasReset bool
+	Extra    int64 // what the key may use beyond its quota
 }
 
 // Counts has the counts of the periods that end in one month.

@@ -54,3 +54,42 @@ func EndWithPeriod(limiter Limiter, day int, d *quota.Decision) {
 		d.RetryAfter = min(d.RetryAfter, time.Second)
 	}
 }
+
+// Counter is an optional interface of a Limiter. Monthly quotas are not billed without it.
+type Counter interface {
+	// Count adds an amount to the use of a monthly quota's key. It does not allocate.
+	Count(l *quota.Limit, k quota.Key, amount int64)
+	// CountsInAdvance reports whether open requests have to be counted at their estimate.
+	CountsInAdvance() bool
+}
+
+// IsCounted reports whether a limit's use is counted in the ledger.
+func IsCounted(l *quota.Limit) bool { return l.Monthly && !l.Local }
+
+// Add counts the final amount of a request, if its limit is a monthly quota of the whole mesh. The node that the client
+// has reached calls it once for each limit.
+func Add(limiter Limiter, ask *quota.Ask, amount int64) {
+	if !IsCounted(ask.Limit) || amount == 0 {
+		return
+	}
+	if counter, ok := limiter.(Counter); ok {
+		counter.Count(ask.Limit, ask.Key, amount)
+	}
+}
+
+// Advance is called when a request is admitted whose amount is not final. It returns what it has counted, which the
+// caller subtracts from the final amount.
+//
+// That is zero, except during an upgrade. The opening balance is then taken from the limiter's records, which include
+// open requests. It would count them a second time if the ledger did not have them yet.
+func Advance(limiter Limiter, ask *quota.Ask, estimate int64) int64 {
+	if !IsCounted(ask.Limit) {
+		return 0
+	}
+	counter, ok := limiter.(Counter)
+	if !ok || !counter.CountsInAdvance() {
+		return 0
+	}
+	counter.Count(ask.Limit, ask.Key, estimate)
+	return estimate
+}

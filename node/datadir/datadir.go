@@ -152,6 +152,25 @@ func (d *Dir) write(name string, data []byte) error {
 	return syncFolder(folder)
 }
 
+// Append adds data to the end of a file that Write has created. Once it has returned nil, the data outlives a crash.
+// After an error or a crash, the file may end with a part of the data.
+func (d *Dir) Append(name string, data []byte) error {
+	background.Yield()
+	defer d.writes.begin()()
+	err := writeSynced(filepath.Join(d.path, name), os.O_APPEND, data)
+	d.failures.record(name, err, time.Now())
+	return err
+}
+
+// Size returns the size of a file, or zero if that is unknown.
+func (d *Dir) Size(name string) int64 {
+	info, err := os.Stat(filepath.Join(d.path, name))
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
+
 func syncFolder(path string) error {
 	dir, err := os.Open(path)
 	if err != nil {
@@ -230,7 +249,7 @@ func Replace(path string, data []byte) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return writeNow(path, data)
 	}
-	if err := writeSynced(path+".new", data); err != nil {
+	if err := writeSynced(path+".new", os.O_CREATE|os.O_TRUNC, data); err != nil {
 		return err
 	}
 	return os.Rename(path+".new", path)
@@ -248,7 +267,7 @@ func ReplaceAnywhere(path string, data []byte) error {
 	}
 	for _, fixed := range []error{syscall.EACCES, syscall.EPERM, syscall.EROFS, syscall.EBUSY} {
 		if errors.Is(err, fixed) {
-			return writeSynced(path, data)
+			return writeSynced(path, os.O_CREATE|os.O_TRUNC, data)
 		}
 	}
 	return err
@@ -265,9 +284,9 @@ func writeNow(path string, data []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-func writeSynced(path string, data []byte) error {
+func writeSynced(path string, flags int, data []byte) error {
 	// With O_NONBLOCK, a pipe of this name cannot make the call wait.
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC|syscall.O_NONBLOCK, 0o600)
+	f, err := os.OpenFile(path, flags|os.O_WRONLY|syscall.O_NONBLOCK, 0o600)
 	if err != nil {
 		return err
 	}

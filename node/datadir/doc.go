@@ -1,5 +1,5 @@
-// Package datadir stores the files that a node needs after a restart. Every file except taking.json is
-// replaced atomically by a rename. A damaged file is set aside and logged, so it never keeps a node
+// Package datadir stores the files that a node needs after a restart. Every file except taking.json and
+// ledger.journal.snapshot is replaced atomically by a rename. A damaged file is set aside and logged, so it never keeps a node
 // from starting. The data directory has these files:
 //
 //   - identity.json: the node's id, its name, how often it has started
@@ -12,8 +12,9 @@
 //   - taking.json: which table the node is loading, and how far it got
 //   - source.json: what was last applied from the route file
 //   - lost-N.json: objects that a merge had to drop
-//   - bans.snapshot, limits.snapshot: banned clients, and the usage of hourly, daily and monthly limits
-//   - node-limits.snapshot: the usage of such limits with scope node
+//   - bans.snapshot, limits.snapshot: banned clients, and the usage of hourly and daily limits
+//   - ledger.snapshot, ledger.journal.snapshot: the usage of monthly quotas, and its later changes
+//   - node-limits.snapshot: the usage of all such limits with scope node
 //   - endpoint-sets.snapshot, secrets.snapshot: endpoint sets, and encrypted secrets
 //   - tenants.snapshot, tenants/N.snapshot: the stored tenants and the hashes of their keys, 512 entries in
 //     each file

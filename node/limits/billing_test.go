@@ -57,7 +57,7 @@ func TestTenantsWithAllBillingDaysPassThroughThreeMonths(t *testing.T) {
 			}
 		}
 		for _, r := range f.alive() {
-			if left := r.state.counts(january + 1); len(left) > 0 {
+			if left := r.state.books.Counts(january + 1); len(left) > 0 {
 				t.Errorf("in April, node %s still has %d counts of February", r.member.Name, len(left))
 			}
 		}
@@ -91,6 +91,7 @@ func TestThePreviousMonthLeavesOutRefundedRequests(t *testing.T) {
 				for tenant := range counts {
 					for range failures {
 						f.runs[0].Take([]quota.Ask{{Limit: l, Key: f.runs[0].keyOf(l, tenant), Charge: quota.ChargeBack}})
+						f.runs[0].Count(l, f.runs[0].keyOf(l, tenant), -1)
 						counts[tenant]--
 					}
 				}
@@ -162,7 +163,7 @@ func TestAPastMonthKeepsTheLargestRecordAfterItsReset(t *testing.T) {
 	late := largest // the engine has forgotten the month, and counts a late charge from zero
 	late.Taken = 1
 	s.AddRecords([]quota.Record{late})
-	got := s.pastCounts(billing.MonthAt(noon))[void.Key]
+	got := s.counts(billing.MonthAt(noon))[void.Key]
 	if got.Used != 7 || !got.WasReset || len(s.records()) != 2 {
 		t.Errorf("got %+v from the records %+v, want 7 after a reset, from two records", got, s.records())
 	}
@@ -184,7 +185,7 @@ func TestPastMonthsMakeRoomFirstAndAreThenIncomplete(t *testing.T) {
 	if past, current := other.counts(january), other.counts(january+1); len(past) != 1 || len(current) != 1 {
 		t.Errorf("got %v in January and %v in February, want one count in each", past, current)
 	}
-	if other.gapOf(january) == "" || other.gapOf(january+1) != "" {
-		t.Errorf("got the gaps %q and %q, want only January to have one", other.gapOf(january), other.gapOf(january+1))
+	if past, current := other.hasGapMarker(january), other.hasGapMarker(january+1); !past || current {
+		t.Errorf("got the gaps %v and %v, want only January to have one", past, current)
 	}
 }

@@ -22,6 +22,9 @@ func (l *Limiter) NameTenants(table *routetable.Table) {
 	for _, r := range l.engine.Records(nil) {
 		isRecorded[r.Key] = true
 	}
+	for key := range l.countsInUse() {
+		isRecorded[key] = true
+	}
 	for _, limit := range byTenant {
 		for _, tenant := range table.Tenants() {
 			_, key, err := l.ClientKey(limit, tenant, map[string]string{"tenant": tenant.Name})
@@ -58,14 +61,14 @@ func (l *Limiter) completeCosts(all []api.Limit, byLimit map[string][]api.LimitK
 	}
 }
 
-// recordedUse returns the tokens that are used according to the records of some limits, by limit and key.
+// recordedUse returns the tokens that are used according to the records and the ledger, by limit and key.
 func (l *Limiter) recordedUse(limits map[uint64]string) map[uint64]map[quota.Key]int64 {
 	all := map[uint64]map[quota.Key]int64{}
 	quotas := *l.state.quotas.Load()
 	now := l.state.now()
 	for _, r := range l.engine.Records(nil) {
 		q := quotas[r.Limit]
-		if q == nil || limits[r.Limit] == "" {
+		if q == nil || r.Monthly || limits[r.Limit] == "" {
 			continue
 		}
 		if all[r.Limit] == nil {
@@ -73,6 +76,15 @@ func (l *Limiter) recordedUse(limits map[uint64]string) map[uint64]map[quota.Key
 		}
 		used := int64(math.Round(r.Used(now, q) * q.Burst))
 		all[r.Limit][r.Key] = max(all[r.Limit][r.Key], used)
+	}
+	for key, count := range l.countsInUse() {
+		if limits[count.Limit] == "" {
+			continue
+		}
+		if all[count.Limit] == nil {
+			all[count.Limit] = map[quota.Key]int64{}
+		}
+		all[count.Limit][key] = count.Used
 	}
 	return all
 }

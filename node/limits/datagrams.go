@@ -14,6 +14,7 @@ const (
 	meshService   service = "" // Mesh.Send and Limiter.Receive
 	regionService service = "limits-region"
 	relayService  service = "limits-relay"
+	hintService   service = "limits-hints"
 )
 
 type datagram struct {
@@ -39,6 +40,7 @@ func (l *Limiter) Services() map[string]func([]byte) {
 	return map[string]func([]byte){
 		string(regionService): func(data []byte) { l.enqueue(datagram{regionService, data}) },
 		string(relayService):  func(data []byte) { l.enqueue(datagram{relayService, data}) },
+		string(hintService):   func(data []byte) { l.enqueue(datagram{hintService, data}) },
 	}
 }
 
@@ -57,6 +59,8 @@ func (l *Limiter) receive(now time.Duration, d datagram) {
 		_ = l.engine.Receive(now, d.data)
 	case regionService:
 		_ = l.regional.Receive(now, d.data)
+	case hintService:
+		l.receiveHints(now, d.data)
 	case relayService:
 		if data, err := l.router.Receive(now, d.data); err != nil {
 			l.malformed.Add(1)

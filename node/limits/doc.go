@@ -7,6 +7,9 @@
 // region.go divides requests between the engine of the mesh and the engine of the node's region. members.go gives
 // both engines their members, and datagrams.go connects them and package relay to gossip.
 //
+// ledger.go counts monthly quotas in the ledger of package books, and opening.go exchanges these counts with older
+// releases.
+//
 // reset.go gives a key its whole quota again. status.go and usage.go describe limits
 // and their keys for the admin API, and sum.go adds up the reports of all nodes.
 package limits

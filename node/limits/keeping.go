@@ -108,7 +108,6 @@ func (s *State) Sweep() (dropped []quota.Record) {
 	}
 	s.keeping.checked = due
 	s.keeping.quotas = quotas
-	defer s.past.clear()
 	s.findLargest()
 	dropped = s.dropEnded(now)
 	kept := &s.keeping.kept

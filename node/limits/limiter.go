@@ -13,6 +13,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/node/datadir"
 	"github.com/meshgw/meshgw/node/internal/reach"
@@ -25,6 +26,7 @@ import (
 type Limiter struct {
 	engine *quota.Engine // for the scopes mesh and node
 	self   quota.NodeID
+	name   string    // of this node
 	epoch  time.Time // zero of the engine's time
 	state  *State
 	mesh   Mesh
@@ -36,6 +38,8 @@ type Limiter struct {
 
 	services serviceMesh   // nil if mesh does not implement it
 	router   *relay.Router // only Run uses it
+
+	peersOfLedger ledgerMesh
 
 	reach     *reach.Monitor // if nil, Run starts a monitor of its own
 	hasRoutes func() bool    // whether the node has a route table
@@ -118,6 +122,8 @@ func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Lo
 	settings := quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation, ReclaimAfter: c.ReclaimAfter}
 	l := &Limiter{
 		self:           settings.Self,
+		name:           id.Node,
+		peersOfLedger:  noPeers{},
 		engine:         quota.New(0, settings),
 		regional:       quota.New(0, settings),
 		epoch:          time.Now(),
@@ -143,6 +149,11 @@ func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Lo
 		l.services = services
 		l.region = services.Region()
 	}
+	if peers, ok := mesh.(ledgerMesh); ok {
+		l.peersOfLedger = peers
+	}
+	state.books.Identify(l.self, id.Incarnation, id.Node)
+	l.engine.UseLedger(state.books)
 	l.router = relay.NewRouter(l.self, func(to quota.NodeID, data []byte) { l.sendToService(relayService, to, data) })
 	state.local.inUse = func() []quota.Record { return l.engine.LocalRecords(l.now(), state.now(), nil) }
 	isFinal := func(r quota.Record, wallTime time.Time) bool { return l.engine.IsFinal(l.now(), wallTime, r) }
@@ -160,6 +171,9 @@ func (l *Limiter) now() time.Duration { return time.Since(l.epoch) }
 func (l *Limiter) Configure(all []*quota.Limit) {
 	l.state.secretUsed.Store(l.hasRoutes())
 	loop.Wake(l.configured)
+	if slices.ContainsFunc(all, billing.IsCounted) {
+		l.state.books.Activate()
+	}
 	l.configureEngines(all)
 	l.state.SetQuotas(all)
 	l.mergeRecords()

@@ -23,6 +23,7 @@ const (
 func (l *Limiter) Run(ctx context.Context) {
 	defer close(l.ended)
 	defer l.state.file.SaveOrRetry()
+	defer l.state.hasStopped.Store(true)
 	// The records are published after the leases were given back, so that unused tokens are not counted.
 	defer l.publishRecords()
 	var wg sync.WaitGroup
@@ -35,6 +36,8 @@ func (l *Limiter) Run(ctx context.Context) {
 		wg.Go(func() { l.reach.Run(loopCtx) })
 	}
 	wg.Go(func() { l.recordsLoop(loopCtx) })
+	wg.Go(func() { l.state.books.Run(loopCtx, l.peersOfLedger) })
+	wg.Go(func() { l.openingLoop(loopCtx) })
 	wg.Go(func() { l.state.file.Run(loopCtx) })
 	wg.Go(func() { l.state.local.file.Run(loopCtx) })
 
@@ -151,8 +154,8 @@ func (l *Limiter) leave(out *quota.Output) {
 func (l *Limiter) recordsLoop(ctx context.Context) {
 	tick := time.NewTicker(recordsInterval)
 	defer tick.Stop()
-	l.state.AddRecords(l.engine.NewRecords(l.now(), l.state.now(), nil)) // handovers need the wall clock from the start
-	due := l.recordsDue                                                  // nil until gap fires
+	l.state.AddRecords(l.sendHints(l.engine.NewRecords(l.now(), l.state.now(), nil))) // handovers need the wall clock from the start
+	due := l.recordsDue                                                               // nil until gap fires
 	var gap <-chan time.Time
 	for {
 		select {
@@ -182,7 +185,7 @@ func (l *Limiter) mergeRecords() {
 	now := l.now()
 	wall := l.state.now()
 	fresh := l.state.takeFresh()
-	l.state.noteChanges(fresh)
+	l.state.reviewRecords(fresh)
 	for _, r := range fresh {
 		l.engine.MergeRecord(now, wall, r)
 		if r.IsReset() {
@@ -199,6 +202,7 @@ func (l *Limiter) publishRecords() {
 		l.engine.ForgetRecord(r)
 		if r.IsReset() {
 			l.regional.ForgetRecord(r)
+			l.state.books.ForgetReset(r.Key)
 		}
 	}
 	// Rounding can make a burst of exactly one minute a long quota. Its records are dropped, so that none pile up.
@@ -217,7 +221,9 @@ func (l *Limiter) send(records []quota.Record) bool {
 	if len(records) == 0 {
 		return false
 	}
-	l.state.AddRecords(records)
-	l.mesh.Push()
+	if lasting := l.sendHints(records); len(lasting) > 0 {
+		l.state.AddRecords(lasting)
+		l.mesh.Push()
+	}
 	return true
 }

@@ -1,58 +1,13 @@
 package limits
 
 import (
-	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/quota"
 )
 
-// The engine forgets a month an hour after its end. The State keeps the largest record and the reset of each key for
-// another month, so that the month can be billed.
-
-// WallTime implements billing.DatedLimiter.
-func (l *Limiter) WallTime() time.Time { return l.state.now() }
-
-// CountsOf returns the counts of the mesh's monthly quotas for the periods that end in a month.
-func (l *Limiter) CountsOf(month billing.Month) billing.Counts {
-	if month < billing.MonthAt(l.state.now()) {
-		return pastMonth{byKey: l.state.pastCounts(month), gap: l.state.gapOf(month)}
-	}
-	return runningMonth{limiter: l, month: month}
-}
-
-// runningMonth has the counts of a month that the engine still enforces.
-type runningMonth struct {
-	limiter *Limiter
-	month   billing.Month
-}
-
-func (m runningMonth) Of(l *quota.Limit, k quota.Key) billing.Count {
-	_, wasReset := m.limiter.state.Get(recordKey(&quota.Record{Key: k}))
-	return billing.Count{Limit: l.RecordID(), Used: m.limiter.Used(l, k), WasReset: wasReset}
-}
-
-func (m runningMonth) All() map[quota.Key]billing.Count { return m.limiter.state.counts(m.month) }
-
-func (m runningMonth) Gap() string { return m.limiter.state.gapOf(m.month) }
-
-// pastMonth has the counts of a month that has ended.
-type pastMonth struct {
-	byKey map[quota.Key]billing.Count
-	gap   string
-}
-
-func (m pastMonth) Of(_ *quota.Limit, k quota.Key) billing.Count { return m.byKey[k] }
-
-func (m pastMonth) All() map[quota.Key]billing.Count { return m.byKey }
-
-func (m pastMonth) Gap() string {
-	if m.gap == "" && len(m.byKey) == 0 {
-		return "the mesh has no counts of this month: nothing was counted, or meshgw 0.7.0 has deleted the counts"
-	}
-	return m.gap
-}
+// The State has the resets of monthly quotas. It has their other records only until the ledger has taken them over.
 
 func monthOf(r *quota.Record) billing.Month { return billing.MonthAt(r.MonthStart()) }
 
@@ -81,40 +36,6 @@ func (s *State) counts(month billing.Month) map[quota.Key]billing.Count {
 		byKey[r.Key] = count
 	}
 	return byKey
-}
-
-// pastIndex caches the counts of a past month, so that a query need not read all records.
-type pastIndex struct {
-	mu    sync.Mutex // guards the rest, and is held while the records are read
-	month billing.Month
-	byKey map[quota.Key]billing.Count // nil until it is needed; never modified
-}
-
-func (x *pastIndex) clear() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.byKey = nil
-}
-
-func (s *State) pastCounts(month billing.Month) map[quota.Key]billing.Count {
-	s.past.mu.Lock()
-	defer s.past.mu.Unlock()
-	if s.past.byKey == nil || s.past.month != month {
-		s.past.month = month
-		s.past.byKey = s.counts(month)
-	}
-	return s.past.byKey
-}
-
-// noteChanges clears the cached counts if one of the records, which have just been stored, belongs to a past month.
-func (s *State) noteChanges(records []quota.Record) {
-	current := billing.MonthAt(s.now())
-	for i := range records {
-		if r := &records[i]; r.Monthly && monthOf(r) < current {
-			s.past.clear()
-			return
-		}
-	}
 }
 
 // gapLimit is the limit of gap markers. No limit of a route table has an empty name.
@@ -148,10 +69,8 @@ func (s *State) markGaps(now time.Time, dropped []quota.Record) {
 	}
 }
 
-func (s *State) gapOf(month billing.Month) string {
+func (s *State) hasGapMarker(month billing.Month) bool {
 	marker := gapMarker(month, s.now())
-	if _, isMarked := s.Get(recordKey(&marker)); isMarked {
-		return "the mesh has dropped counts of this month, because it had no room for all of them"
-	}
-	return ""
+	_, isMarked := s.Get(recordKey(&marker))
+	return isMarked
 }

@@ -3,6 +3,7 @@ package limits
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/internal/billing"
+	"github.com/meshgw/meshgw/internal/state/states"
 	"github.com/meshgw/meshgw/node/datadir"
 	"github.com/meshgw/meshgw/quota"
 )
@@ -143,15 +146,21 @@ func (f *fleet) repair() {
 }
 
 func (r *run) fetchFrom(other *run) {
-	if digest := r.state.Digest(); !bytes.Equal(digest, other.state.Digest()) {
-		data, err := other.state.Delta(digest)
-		if err == nil {
-			err = r.state.Merge(data)
-		}
-		if err != nil {
-			r.fleet.t.Error(err)
-		}
+	if err := errors.Join(fetch(r.state, other.state), fetch(r.state.books, other.state.books)); err != nil {
+		r.fleet.t.Error(err)
 	}
+}
+
+func fetch(to, from states.State) error {
+	digest := to.Digest()
+	if bytes.Equal(digest, from.Digest()) {
+		return nil
+	}
+	data, err := from.Delta(digest)
+	if err != nil {
+		return err
+	}
+	return to.Merge(data)
 }
 
 func (r *run) Members() (all []Member) {
@@ -195,12 +204,14 @@ func (f *fleet) send(l *quota.Limit, admitted []int, requestsOf func(tenant int)
 		clients.Go(func() {
 			for i := range requests {
 				r := nodes[(tenant+i)%len(nodes)]
-				d := r.Take([]quota.Ask{{Limit: l, Key: keyOf(r, tenant)}})
+				ask := quota.Ask{Limit: l, Key: keyOf(r, tenant)}
+				d := r.Take([]quota.Ask{ask})
 				if d.Verdict == quota.Wait {
 					d = r.Wait(d.Ticket, func() bool { return false })
 				}
 				if d.Verdict == quota.Allow {
 					admitted[tenant]++
+					billing.Add(r, &ask, 1)
 				}
 			}
 		})
@@ -225,16 +236,6 @@ func (f *fleet) wantCounts(when string, l *quota.Limit, admitted []int) {
 			}
 		}
 	}
-}
-
-// mostRecords returns the largest number of records that one key has.
-func mostRecords(records []quota.Record) (most int) {
-	counts := map[quota.Key]int{}
-	for _, r := range records {
-		counts[r.Key]++
-		most = max(most, counts[r.Key])
-	}
-	return most
 }
 
 func monthly(amount float64) *quota.Limit {
@@ -266,18 +267,17 @@ func TestTenantsKeepTheirMonthThroughRestarts(t *testing.T) {
 		}
 		f.wantCounts("after ten rolling restarts", l, admitted)
 
-		stale := f.runs[0].state.Snapshot()
+		stale := f.runs[0].state.books.File().Snapshot()
 		time.Sleep(2 * endInterval)
-		if err := f.runs[1].state.Merge(stale); err != nil {
+		if err := f.runs[1].state.books.Merge(stale); err != nil {
 			t.Fatal(err)
 		}
-		f.wantCounts("after the old records have returned", l, admitted)
+		f.wantCounts("after the old batches have returned", l, admitted)
 		time.Sleep(2 * endInterval)
 		for i, r := range f.runs {
 			saved, inUse := r.state.records(), r.engine.Records(nil)
-			t.Logf("node %d has %d saved records, and %d in use", i, len(saved), len(inUse))
-			if mostRecords(saved) > 3 || mostRecords(inUse) > 3 {
-				t.Errorf("a key has %d saved records, and %d in use", mostRecords(saved), mostRecords(inUse))
+			if len(saved)+len(inUse) > 0 {
+				t.Errorf("node %d has %d saved records, and %d in use, want none", i, len(saved), len(inUse))
 			}
 		}
 
@@ -317,8 +317,8 @@ func TestEachTenantGetsOneNewQuotaWhenClocksDiffer(t *testing.T) {
 		f.setClocks(february.AddDate(0, 1, 0).Add(2*time.Hour), time.Minute)
 		time.Sleep(2 * recordsInterval)
 		for i, r := range f.runs {
-			if got := len(r.state.records()); got != tenants {
-				t.Errorf("in March, node %d has %d records, want only the %d of February", i, got, tenants)
+			if got, _ := r.state.books.Size(); got != tenants {
+				t.Errorf("in March, node %d has %d counts, want only the %d of February", i, got, tenants)
 			}
 		}
 	})
@@ -404,9 +404,7 @@ func BenchmarkUsed(b *testing.B) {
 			r := &run{Limiter: New(datadir.Identity{ID: "a", Incarnation: 1}, nil, newState(time.Now), zerolog.Nop())}
 			r.Configure([]*quota.Limit{l})
 			for tenant := range tenants {
-				record := usageOf(l, int(r.keyOf(l, tenant)), 7, time.Now())
-				record.Monthly = true
-				r.engine.MergeRecord(0, time.Now(), record)
+				r.Count(l, r.keyOf(l, tenant), 7)
 			}
 			for i := 0; b.Loop(); i++ {
 				if got := r.Used(l, r.keyOf(l, i%1000)); got != 7 {
@@ -439,7 +437,18 @@ func TestARefundGoesToTheMonthOfItsReservation(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			call(r.keyOf(l, 0), quota.ChargeReservation, 5000)
 			call(lastMonth, quota.ChargeCallAlways, -8000)
-			f.wantCounts("after "+day, l, []int{5000})
+			time.Sleep(time.Second)
+			var used []float64
+			for _, key := range []quota.Key{lastMonth, r.keyOf(l, 0)} {
+				most := 0.0
+				for _, node := range f.alive() {
+					most = max(most, node.engine.Used(node.now(), node.WallTime(), l, key))
+				}
+				used = append(used, most)
+			}
+			if !slices.Equal(used, []float64{1000, 5000}) {
+				t.Errorf("after %s, the pools of both months have used %v, want 1000 and 5000", day, used)
+			}
 		})
 	}
 }

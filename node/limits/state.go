@@ -16,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/internal/sched/loop"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/node/internal/books"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -30,10 +31,11 @@ type State struct {
 	local   *localUsage
 	now     func() time.Time
 	keeping keeping
-	past    pastIndex
+	books   *books.Books
 	log     zerolog.Logger
 
 	secretUsed atomic.Bool // the node has had routes, so clients may depend on its secret
+	hasStopped atomic.Bool // see fileSnapshot
 
 	mu          sync.Mutex // guards the rest
 	allFresh    bool       // takeFresh returns all records
@@ -53,9 +55,10 @@ const (
 func OpenState(dir *datadir.Dir, now func() time.Time, log zerolog.Logger) (*State, error) {
 	s := newState(now)
 	node := saved.Node{Dir: dir, Log: log}
-	if err := errors.Join(s.file.Open(node), s.local.file.Open(node)); err != nil {
+	if err := errors.Join(s.file.Open(node), s.local.file.Open(node), s.books.Load(dir, log)); err != nil {
 		return nil, err
 	}
+	s.reviewRecords(s.records())
 	// The log is set last, because loading the node's own secret is not worth a log line.
 	s.log = log
 	return s, nil
@@ -64,14 +67,15 @@ func OpenState(dir *datadir.Dir, now func() time.Time, log zerolog.Logger) (*Sta
 func newState(now func() time.Time) *State {
 	s := &State{now: now, local: newLocalUsage(now), changed: make(chan struct{}, 1), secretReady: make(chan struct{})}
 	s.log = zerolog.Nop()
+	s.books = books.New(now)
 	s.keeping.opened = time.Now()
 	s.Map = crdt.NewMap(crdt.Bounds{Entries: 2*(maxRecords+maxMonthlyRecords) + 1, Key: 64, Value: 128}, s.checkEntry)
 	s.file = saved.NewFile(saved.Content{
 		Name:     stateFile,
-		Snapshot: s.Snapshot,
+		Snapshot: s.fileSnapshot,
 		Restore:  s.restore,
 		Merge:    s.Merge,
-		Digest:   s.Digest,
+		Digest:   s.fileDigest,
 	})
 	s.quotas.Store(&map[uint64]*quota.Limit{})
 	own := new(quota.Secret)
@@ -108,7 +112,7 @@ func (s *State) checkEntry(key string, value []byte) error {
 	return nil
 }
 
-// recordKey is the key of a record in the map. Each home writes its own records, and only corrects others.
+// recordKey is the key of a record in the map. Each home writes its own records.
 func recordKey(r *quota.Record) string {
 	b := append([]byte(recordPrefix), hexKey(r.Key)...)
 	b = strconv.AppendUint(append(b, '/'), uint64(r.Home), 16)
@@ -205,20 +209,9 @@ func (s *State) eachRecord(do func(*quota.Record)) {
 func (s *State) AddRecords(records []quota.Record) {
 	for i := range records {
 		if r := &records[i]; s.showsUse(r) || s.replacesUse(r) {
-			s.Put(recordKey(r), leastVersion(r), r.Append(nil))
+			s.Put(recordKey(r), 0, r.Append(nil))
 		}
 	}
-	s.noteChanges(records)
-}
-
-// leastVersion returns the version above which a record is stored. A home can correct the monthly records of former
-// homes, and a correction must not replace a later record of its owner.
-func leastVersion(r *quota.Record) uint64 {
-	if !r.Monthly {
-		return 0
-	}
-	const corrections = 256
-	return uint64(min(r.Charged, 1<<47)) * corrections
 }
 
 // showsUse reports whether r is a reset, or has tokens that have not refilled. Most records of modest clients have

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/billing"
+	"github.com/meshgw/meshgw/node/internal/books"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -49,15 +51,34 @@ func (l *Limiter) keysOf(e *quota.Engine) iter.Seq2[string, api.LimitKey] {
 	}
 }
 
-// Used returns how much of its burst a key has used, as in quota.Engine.Used. Unless this node is the key's home, the
-// amount can be about ten seconds old.
+// Used returns how much of its burst a key has used. Unless this node is the key's home, the amount can be about ten
+// seconds old. A monthly quota of the whole mesh goes by the ledger, so it leaves out open requests.
 func (l *Limiter) Used(limit *quota.Limit, k quota.Key) int64 {
+	if billing.IsCounted(limit) {
+		return l.monthlyUse(limit, k)
+	}
+	return l.usedInEngine(limit, k)
+}
+
+func (l *Limiter) usedInEngine(limit *quota.Limit, k quota.Key) int64 {
 	return int64(math.Round(l.engineOf(limit).Used(l.now(), l.state.now(), limit, k)))
 }
 
 // Remembered returns of how many keys the usage of long quotas is kept, and of how many it can be. Both
 // are the same for a day after there was no room for all.
 func (l *Limiter) Remembered() (keys, most int) {
+	counted, trimmedAt := l.state.books.Size()
+	if l.state.now().Sub(trimmedAt) < 24*time.Hour {
+		return books.MaxKeys, books.MaxKeys
+	}
+	keys, most = l.rememberedInRecords()
+	if float64(counted)/books.MaxKeys > float64(keys)/float64(most) && keys < most {
+		return min(counted, books.MaxKeys-1), books.MaxKeys
+	}
+	return keys, most
+}
+
+func (l *Limiter) rememberedInRecords() (keys, most int) {
 	if full := l.state.keeping.full.Load(); full != nil && l.state.now().Sub(*full) < 24*time.Hour {
 		return maxRecords, maxRecords
 	}

@@ -1,6 +1,7 @@
 package limits
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,32 @@ type TenantUsage struct {
 	api.TenantUsage
 
 	unrecorded []string // the limits that refill too fast to have records, so that only the home knows their use
+
+	monthlyKeys map[string]quota.Key // of the limits that the ledger counts, by name
+}
+
+// Quota returns the use of one limit. The name in the result is empty if the tenant has no such limit.
+func (u *TenantUsage) Quota(limit string) api.TenantQuota {
+	if i := slices.IndexFunc(u.Limits, func(q api.TenantQuota) bool { return q.Name == limit }); i >= 0 {
+		return u.Limits[i]
+	}
+	return api.TenantQuota{}
+}
+
+// MonthlyKey returns the tenant's current key of a monthly quota of the whole mesh. Errors are *api.Problem.
+func (u *TenantUsage) MonthlyKey(limit string) (quota.Key, error) {
+	key, ok := u.monthlyKeys[limit]
+	switch {
+	case ok:
+		return key, nil
+	case u.Quota(limit).Name == "":
+		return 0, api.NewProblem(http.StatusNotFound,
+			"tenant %s has no monthly limit %q that counts by tenant alone; 'meshgw tenant usage %s' lists its limits",
+			u.Tenant, limit, u.Tenant)
+	default:
+		return 0, api.NewProblem(http.StatusUnprocessableEntity,
+			"limit %s is not a monthly quota with the scope mesh for tenant %s", limit, u.Tenant)
+	}
 }
 
 // NeedsHomes reports whether the usage is complete only after Add has got that of the other nodes.
@@ -44,7 +71,7 @@ func (l *Limiter) TenantUsage(table *routetable.Table, tenant *routetable.Tenant
 			isListed[limit.Name] = true
 		}
 	}
-	var usage TenantUsage
+	usage := TenantUsage{monthlyKeys: map[string]quota.Key{}}
 	usage.TenantUsage = api.TenantUsage{Tenant: tenant.Name, Plan: tenant.Plan, Limits: []api.TenantQuota{}}
 	for _, limit := range table.Limits() {
 		if isListed[limit.Name] && limit.CountsByTenantAlone() {
@@ -54,7 +81,25 @@ func (l *Limiter) TenantUsage(table *routetable.Table, tenant *routetable.Tenant
 	if own := ownLimit(tenant); own != nil {
 		l.addQuota(&usage, own, tenant, nil)
 	}
+	if len(usage.monthlyKeys) > 0 {
+		month := billing.PeriodAt(l.state.now(), tenant.BillingDay).Month
+		if gap := l.CountsOf(month).Gap(); gap != "" {
+			usage.Incomplete = true
+			usage.Warnings = []string{"the monthly usage is incomplete: " + gap}
+		}
+	}
 	return usage
+}
+
+// SetAmounts fills in the amounts of a tenant's use of a limit.
+func SetAmounts(q *api.TenantQuota, limit *routetable.LimitRule, count billing.Count) {
+	q.Limit = limit.Burst - limit.Overage + count.Extra
+	q.Used = count.Used
+	q.Remaining = max(0, q.Limit-q.Used)
+	q.Extra = count.Extra
+	if limit.Overage > 0 {
+		q.Overage = max(0, q.Used-q.Limit)
+	}
 }
 
 // addQuota adds a tenant's use of a limit, if the tenant's rate is hourly, daily or monthly.
@@ -65,17 +110,19 @@ func (l *Limiter) addQuota(
 	if err != nil || own.Per < time.Hour {
 		return
 	}
-	used := l.Used(RateOf(own), key)
-	q := api.TenantQuota{
-		Name:      limit.Name,
-		Rate:      own.Spec.Rate.String(),
-		Cost:      own.Spec.Cost,
-		Scope:     "mesh",
-		Shadow:    own.Shadow,
-		Limit:     own.Burst,
-		Used:      used,
-		Remaining: max(0, own.Burst-used),
+	count := billing.Count{Used: l.Used(RateOf(own), key)}
+	if billing.IsCounted(RateOf(own)) {
+		count.Extra = l.state.books.Extra(key)
+		usage.monthlyKeys[limit.Name] = key
 	}
+	q := api.TenantQuota{
+		Name:   limit.Name,
+		Rate:   own.Spec.Rate.String(),
+		Cost:   own.Spec.Cost,
+		Scope:  "mesh",
+		Shadow: own.Shadow,
+	}
+	SetAmounts(&q, own, count)
 	switch {
 	case own.PerNode:
 		q.Scope = "node"

@@ -36,6 +36,32 @@ func (r *Routes) checkMonthlyRates(p *replica.PreparedEdit) error {
 	return nil
 }
 
+// checkOverage is like checkMonthlyRates for plan_overage.
+func (r *Routes) checkOverage(p *replica.PreparedEdit) error {
+	if r.hooks.WithoutOverage == nil {
+		return nil
+	}
+	older := r.hooks.WithoutOverage()
+	if len(older) == 0 {
+		return nil
+	}
+	for _, c := range p.Diff() {
+		if c.Kind != routetable.KindLimit {
+			continue
+		}
+		if l := limitOf(c.After); l != nil && len(l.Spec.PlanOverage) > 0 {
+			return api.NewProblem(
+				http.StatusConflict,
+				"nothing was changed, because limit %s has plan_overage, and these nodes run meshgw 0.8.0 or older: %s. "+
+					"Upgrade or remove them first",
+				c.Name,
+				strings.Join(older, ", "),
+			)
+		}
+	}
+	return nil
+}
+
 // hasMonthlyRate reports whether content is a limit or a tenant with a monthly rate.
 func hasMonthlyRate(kind string, content []byte) bool {
 	object, hasRates := routetable.NewObject(kind).(interface{ HasMonthlyRate() bool })

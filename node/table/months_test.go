@@ -35,3 +35,17 @@ func TestAMonthlyRateIsRefusedWhileAnOlderNodeIsAMember(t *testing.T) {
 		}
 	}
 }
+
+func TestOverageIsRefusedWhileAnOlderNodeIsAMember(t *testing.T) {
+	t.Parallel()
+	older := []string{"old-1"}
+	r := openIn(t, "", Hooks{WithoutOverage: func() []string { return older }})
+	file := []byte("limits: [{name: a, rate: 5/d, key: [tenant], plan_rates: {pro: 5/month}, plan_overage: {pro: 3}}]")
+	if _, err := r.Apply(t.Context(), file, api.ApplyOptions{}); err == nil || !strings.Contains(err.Error(), "old-1") {
+		t.Errorf("got %v, want a refusal that names the node", err)
+	}
+	older = nil
+	if _, err := r.Apply(t.Context(), file, api.ApplyOptions{}); err != nil {
+		t.Errorf("after the upgrade: %v", err)
+	}
+}

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -83,6 +84,8 @@ type Hooks struct {
 	MissingSecrets func(*routetable.Table) routetable.Problems
 	// WithoutMonths returns the names of the members that cannot enforce a monthly rate. It may be nil.
 	WithoutMonths func() []string
+	// WithoutOverage returns the names of the members that do not know plan_overage. It may be nil.
+	WithoutOverage func() []string
 	// AdminAddress returns the address at which this node's admin port listens, as IP:PORT. It may be nil.
 	AdminAddress func() string
 	// NodeListeners returns the names of the listeners in this node's settings, and the names of the listeners
@@ -292,7 +295,7 @@ func (r *Routes) commitEdit(prepare func() (*replica.PreparedEdit, error), dryRu
 	for {
 		p, err := prepare()
 		if err == nil {
-			err = r.checkMonthlyRates(p)
+			err = cmp.Or(r.checkMonthlyRates(p), r.checkOverage(p))
 		}
 		if err != nil || dryRun || p.NoChange() {
 			return p, err

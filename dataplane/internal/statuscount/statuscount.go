@@ -52,6 +52,8 @@ type Entry struct {
 	Ask      quota.Ask
 	Key      []routetable.KeyPart
 	Statuses *Statuses
+	Shadow   bool
+	Advance  int64 // see billing.Advance
 }
 
 // Reset prepares t for another request, keeping its memory.

@@ -1,6 +1,7 @@
 package cost
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -17,6 +18,7 @@ type reservation struct {
 	limit    *live.Limit
 	ask      quota.Ask
 	decision quota.Decision // for a shadow limit, the verdict can still be Wait
+	advance  int64          // see billing.Advance
 }
 
 // exceedsBurst reports whether the limit would deny the reservation even if nothing had been used.
@@ -65,9 +67,13 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 		reject(x, all, c)
 		return all
 	}
-	for _, r := range all {
+	for i := range all {
+		r := &all[i]
 		if !r.limit.Shadow {
 			r.limit.Counts.Allowed.Add(1)
+		}
+		if r.decision.Verdict == quota.Allow {
+			r.advance = billing.Advance(limiter, &r.ask, r.ask.Cost)
 		}
 		if !r.limit.Shadow && r.ask.Limit.Monthly {
 			x.Scratch.MonthlyQuotas = append(x.Scratch.MonthlyQuotas, r.decision)
@@ -90,7 +96,7 @@ func (l *limits) await(d quota.Decision) quota.Decision {
 func (r *reservation) describeTo(x *exchange.Exchange) {
 	d := r.decision
 	shown := x.LimitDecision
-	d.Limit = r.ask.Limit // a node that is stopping denies without naming the limit
+	d.Limit = cmp.Or(d.Limit, r.ask.Limit) // a node that is stopping denies without naming the limit
 	var mattersMore bool
 	switch {
 	case d.Verdict != shown.Verdict:
@@ -145,7 +151,11 @@ func (l *limits) settle(r reservation, cost int64) {
 	case r.limit.Shadow:
 		r.limit.Counts.WouldRefuse.Add(1)
 	}
-	if !isAllowed || (cost == r.ask.Cost && !r.ask.Limit.Reserves) { // the home counts the open reservations of tokens
+	if !isAllowed {
+		return
+	}
+	billing.Add(l.host.Proxy.Limiter(), &r.ask, cost-r.advance)
+	if cost == r.ask.Cost && !r.ask.Limit.Reserves { // the home counts the open reservations of tokens
 		return
 	}
 	difference := quota.Ask{Limit: r.ask.Limit, Key: r.ask.Key, Cost: cost - r.ask.Cost, Charge: quota.ChargeCallAlways}

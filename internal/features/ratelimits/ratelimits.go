@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
@@ -75,6 +76,7 @@ func Answer(x *exchange.Exchange, limiter filter.Limiter, draining bool) (respon
 type descriptorLimit struct {
 	*live.Limit // nil if no limit applies
 	key         quota.Key
+	ask         quota.Ask // zero unless the limit has a rate
 	decision    quota.Decision
 }
 
@@ -85,16 +87,16 @@ func decideCall(x *exchange.Exchange, limiter filter.Limiter, request *Request) 
 	// All limits are asked before any wait, so that their home nodes are asked at the same time.
 	for i := range limits {
 		if l := &limits[i]; l.Limit != nil && len(l.Quotas) > 0 {
-			ask := quota.Ask{
+			l.ask = quota.Ask{
 				Limit:  l.Quotas[0],
 				Key:    l.key,
 				Cost:   request.Cost(&request.Descriptors[i]),
 				Charge: quota.ChargeCall,
 			}
 			if request.Descriptors[i].HasOwnCost() {
-				ask.Charge = quota.ChargeCallAlways
+				l.ask.Charge = quota.ChargeCallAlways
 			}
-			l.decision = limiter.Take([]quota.Ask{ask})
+			l.decision = limiter.Take([]quota.Ask{l.ask})
 			if l.decision.First {
 				limiter.Name(l.key, request.Descriptors[i].String())
 			}
@@ -107,6 +109,9 @@ func decideCall(x *exchange.Exchange, limiter filter.Limiter, request *Request) 
 		if l.decision.Verdict == quota.Wait {
 			// Envoy does not wait for the answer to a charge, so a call is never canceled.
 			l.decision = limiter.Wait(l.decision.Ticket, func() bool { return false })
+		}
+		if l.isCharged() {
+			billing.Add(limiter, &l.ask, l.ask.Cost)
 		}
 		statuses[i] = l.status()
 		if statuses[i].Over && !l.Blocked && l.decision.RetryAfter >= longest.RetryAfter {
@@ -143,6 +148,13 @@ func findLimits(x *exchange.Exchange, limiter filter.Limiter, request *Request) 
 		}
 	}
 	return limits
+}
+
+// isCharged reports whether the cost counts. A rejected call counts too unless it is an ordinary request, because it
+// may report work that is done.
+func (l *descriptorLimit) isCharged() bool {
+	isOrdinary := l.ask.Charge == quota.ChargeCall && l.ask.Cost == 1
+	return l.ask.Limit != nil && (l.decision.Verdict == quota.Allow || !isOrdinary)
 }
 
 // status counts the decision in the limit's metrics, and returns it as Envoy gets it.

@@ -39,6 +39,7 @@ func TestCodecsAgreeWithTheProtoFiles(t *testing.T) {
 	t.Run("bans", s.bans)
 	t.Run("endpoint sets", s.endpointSets)
 	t.Run("stored tenants", s.storedTenants)
+	t.Run("ledger", s.ledger)
 	t.Run("nodes", s.nodes)
 	t.Run("tallies", s.tallies)
 	t.Run("health", s.health)

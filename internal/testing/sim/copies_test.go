@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/internal/state/owned"
 	"github.com/meshgw/meshgw/internal/state/states"
 	"github.com/meshgw/meshgw/issuance"
+	"github.com/meshgw/meshgw/quota"
 )
 
 // rowCopies has earlier contents of each row of the state table, by the name of the row. Merging such a copy must
@@ -142,6 +143,11 @@ type plainMap interface {
 	Get(key string) ([]byte, bool)
 }
 
+// requestCounter has the method of the ledger that counts a request.
+type requestCounter interface {
+	Count(l *quota.Limit, k quota.Key, amount int64)
+}
+
 // writeOwnRows writes what the node would write after a request, a login, a logout, an order of a certificate and a stop
 // of an upstream.
 func (m *machine) writeOwnRows(prefix string) {
@@ -149,6 +155,10 @@ func (m *machine) writeOwnRows(prefix string) {
 	if status := m.world.get(m, "/"); status != http.StatusOK {
 		m.world.log.fail("%s answers a request with %d", m.name, status)
 	}
+	m.changeRow("ledger", func(s states.State) {
+		calls := &quota.Limit{Name: "calls", Monthly: true}
+		s.(requestCounter).Count(calls, new(quota.Secret).KeyAt(calls, []byte(name), now), 1)
+	})
 	m.changeRow("on-demand", func(s states.State) { s.(plainMap).Put(name, 0, []byte(`{"id":1}`)) })
 	for _, row := range []string{"login-keys", "logouts", "retired-keys"} {
 		entry := crdt.Entry{Key: fmt.Sprintf("%-12.12s", name), Version: uint64(now.UnixMilli()), Value: make([]byte, 32)}

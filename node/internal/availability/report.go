@@ -79,7 +79,7 @@ func NewReport(
 func (r *Report) State() roster.Node {
 	node := r.constant
 	node.Reports = roster.NewestReports
-	node.LimitMessages = roster.LimitRegions
+	node.LimitMessages = roster.LimitLedger
 	node.Weight = int(r.weight.Load())
 	node.Phase = r.Phase()
 	node.Load = *r.load.Load()

@@ -121,23 +121,22 @@ func (r *Report) quotasOf(t *routetable.TenantRule) iter.Seq[api.TenantQuota] {
 		period := r.month.Period(t.BillingDay)
 		for rate, key := range r.keysOf(t) {
 			count := r.counts.Of(rate.quota, key)
-			if count.Used == 0 && !count.WasReset && !rate.appliesTo(t) {
+			isUntouched := count.Used == 0 && count.Extra == 0 && !count.WasReset
+			if isUntouched && !rate.appliesTo(t) {
 				continue
 			}
 			q := api.TenantQuota{
-				Name:      rate.name,
-				Plan:      rate.plan,
-				Rate:      rate.text,
-				Cost:      rate.rule.Spec.Cost,
-				Scope:     "mesh",
-				Shadow:    rate.rule.Shadow,
-				Limit:     rate.rule.Burst,
-				Used:      count.Used,
-				Remaining: max(0, rate.rule.Burst-count.Used),
-				Reset:     count.WasReset,
-				From:      period.Start,
-				Resets:    period.End,
+				Name:   rate.name,
+				Plan:   rate.plan,
+				Rate:   rate.text,
+				Cost:   rate.rule.Spec.Cost,
+				Scope:  "mesh",
+				Shadow: rate.rule.Shadow,
+				Reset:  count.WasReset,
+				From:   period.Start,
+				Resets: period.End,
 			}
+			limits.SetAmounts(&q, rate.rule, count)
 			if !yield(q) {
 				return
 			}

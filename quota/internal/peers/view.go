@@ -162,15 +162,6 @@ func (v *View) NoRecentFailure(now time.Duration) bool {
 	return v.Known == 1 || now-v.LastFailureAt >= SettleTime
 }
 
-// IsWhole reports whether no partition is suspected. A node that failed long ago is taken for dead.
-func (v *View) IsWhole(now time.Duration) bool {
-	quietFor := SettleTime
-	if v.hasFailed {
-		quietFor = forgetFailed
-	}
-	return v.LiveFraction == 1 && now-v.LastFailureAt >= quietFor
-}
-
 // MaybePartition reports whether nodes failed so recently that more may follow, as in a
 // partition.
 func (v *View) MaybePartition(now time.Duration) bool {

@@ -65,7 +65,7 @@ func routeSchema() object {
 		maps.Copy(all, more)
 		return object{"type": "object", "required": append([]any{"name"}, anys(slices.Sorted(maps.Keys(more)))...), "properties": all}
 	}
-	limit := d.without("Limit", "name", "descriptor", "tenant_rates", "plan_rates")
+	limit := d.without("Limit", "name", "descriptor", "tenant_rates", "plan_rates", "plan_overage")
 	delete(limit, "required")
 	jwt := d.without("JWT", "secret", "tenant_claim") // they could name a file of the nodes, or any tenant
 	jwt["description"] = strings.TrimSuffix(jwt["description"].(string), " Set either `jwks` or `secret`.")

@@ -1,0 +1,72 @@
+package books
+
+import (
+	"sync"
+
+	"github.com/meshgw/meshgw/quota"
+)
+
+const (
+	tallyShards = 32
+
+	// maxIdleShard is for how many keys a shard keeps its memory after a second with few keys.
+	maxIdleShard = 1024
+)
+
+// tally has the counts of the current second. Its maps keep their memory, so a request does not allocate.
+type tally [tallyShards]tallyShard
+
+type tallyShard struct {
+	mu     sync.Mutex // guards the rest
+	byKey  map[quota.Key]count
+	widest int // the most keys that byKey has had
+
+	_ [40]byte // keeps the shards in different cache lines
+}
+
+type count struct {
+	limit  *quota.Limit
+	amount int64
+}
+
+// maxAmount bounds one amount, so that a sum cannot overflow.
+const maxAmount = 1 << 40
+
+// Count adds an amount to the use of a key.
+func (b *Books) Count(l *quota.Limit, k quota.Key, amount int64) {
+	s := &b.tally[k%tallyShards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.byKey == nil {
+		s.byKey = map[quota.Key]count{}
+	}
+	s.byKey[k] = count{limit: l, amount: s.byKey[k].amount + min(max(amount, -maxAmount), maxAmount)}
+}
+
+func (t *tally) of(k quota.Key) int64 {
+	s := &t[k%tallyShards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.byKey[k].amount
+}
+
+// drain passes all counts to take, and starts again from zero.
+func (t *tally) drain(take func(quota.Key, count)) {
+	for i := range t {
+		t[i].drain(take)
+	}
+}
+
+func (s *tallyShard) drain(take func(quota.Key, count)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for k, c := range s.byKey {
+		take(k, c)
+	}
+	s.widest = max(s.widest, len(s.byKey))
+	if s.widest > maxIdleShard && len(s.byKey) < s.widest/8 { // a Go map never shrinks
+		s.byKey = nil
+		s.widest = 0
+	}
+	clear(s.byKey)
+}

@@ -1,0 +1,125 @@
+package quota
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+// A Ledger has the exact use of monthly quotas, a few seconds late. The engine only decides, and its pools follow the
+// ledger. The methods must be safe for concurrent use, must return quickly, and must not call the engine.
+type Ledger interface {
+	// Used returns the use of a key since its last reset. ok is false if the ledger has no count of the key.
+	Used(k Key) (used int64, ok bool)
+
+	// LimitOf returns l, or a copy with a larger Burst if the key has an extra amount. It returns the same copy while
+	// that amount stays the same.
+	LimitOf(k Key, l *Limit) *Limit
+
+	// NeedsRecords reports whether the ledger lacks the requests of some nodes. The homes of monthly quotas then write
+	// lasting records. Otherwise they write only hints, which the caller sends to all nodes and does not store.
+	NeedsRecords() bool
+}
+
+// UseLedger makes monthly quotas follow a ledger. It must be called before any other method.
+func (e *Engine) UseLedger(l Ledger) { e.homes.ledger = l }
+
+// noLedger is the Ledger of an engine that has only records.
+type noLedger struct{}
+
+func (noLedger) Used(Key) (int64, bool)         { return 0, false }
+func (noLedger) LimitOf(_ Key, l *Limit) *Limit { return l }
+func (noLedger) NeedsRecords() bool             { return true }
+
+// restartPoolAfter is how long after its last charge a monthly pool starts again from the ledger. That returns the
+// tokens whose refunds were lost.
+const restartPoolAfter = 10 * time.Minute
+
+// A hint is a monthly record that lasts only for hintLifetime. A home writes it when its pool is a tenth of the quota
+// ahead of the ledger, which lags and lacks the open requests. The next home would otherwise give that part out again.
+// The time covers the detection of a failure.
+const hintLifetime = 20 * time.Second
+
+// needsHint reports whether the other nodes' view of a monthly pool is off by a tenth of the quota.
+func (hs *homes) needsHint(now time.Duration, k Key, pool *keyPool) bool {
+	hs.dropOldHints(now, k)
+	count := pool.count(now)
+	counted := hs.counted(k, pool.limit)
+	known := max(counted, float64(hs.ownRecord(k).Taken))
+	return math.Abs(max(count, counted)-known) >= recordedPart*pool.limit.Burst-epsilon
+}
+
+func (hs *homes) isOldHint(wallTime time.Time, r *Record) bool {
+	return r.Monthly && wallTime.Sub(r.At) >= hintLifetime && !hs.ledger.NeedsRecords()
+}
+
+func (hs *homes) dropOldHints(now time.Duration, k Key) {
+	if rs, ok := hs.records[k]; ok { // pruneRecords deletes an empty list
+		hs.records[k] = slices.DeleteFunc(rs, func(r Record) bool { return hs.isOldHint(hs.wallClock.at(now), &r) })
+	}
+}
+
+// limitOf returns the limit with the key's extra amount. It needs no lock.
+func (hs *homes) limitOf(k Key, l *Limit) *Limit {
+	if !l.Monthly || l.Local {
+		return l
+	}
+	return hs.ledger.LimitOf(k, l)
+}
+
+// writesRecords reports whether the use of a long quota is kept in lasting records.
+func (hs *homes) writesRecords(isMonthly bool) bool { return !isMonthly || hs.ledger.NeedsRecords() }
+
+// counted returns the ledger's count of a key, which is zero unless l is a monthly quota.
+func (hs *homes) counted(k Key, l *Limit) float64 {
+	if !l.Monthly {
+		return 0
+	}
+	used, _ := hs.ledger.Used(k)
+	return float64(used)
+}
+
+// knownUse returns how many tokens of a long quota are used according to its records and the ledger.
+func (hs *homes) knownUse(now time.Duration, k Key, l *Limit) float64 {
+	hs.dropOldHints(now, k)
+	return max(hs.records.taken(k, hs.wallClock.at(now), l), hs.counted(k, l))
+}
+
+// reviewMonthlyPool deletes the pool of k if it is outdated, and otherwise adapts it to a changed extra amount.
+func (hs *homes) reviewMonthlyPool(now time.Duration, k Key, l *Limit, mesh *meshState) {
+	hs.dropOldHints(now, k)
+	switch pool := hs.byKey[k]; {
+	case pool == nil:
+	case hs.isOutdated(now, k):
+		hs.forgetPool(k)
+	case pool.limit != l:
+		pool.rescale(now, l, mesh)
+	}
+}
+
+// isOutdated reports whether the ledger knows the use of a monthly key better than its pool does. In a partition, each
+// new pool would take this side's share of the rest again.
+func (hs *homes) isOutdated(now time.Duration, k Key) bool {
+	if now-hs.chargedAt[k] < restartPoolAfter || hs.members.FractionInForce(now) < 1 || hs.ledger.NeedsRecords() {
+		return false
+	}
+	_, isCounted := hs.ledger.Used(k)
+	return isCounted
+}
+
+// raiseTo takes out of a monthly pool what the ledger has counted beyond it. Leased tokens count as used here, because
+// the ledger can have a request before the home gets its report.
+func (pool *keyPool) raiseTo(now time.Duration, counted float64) {
+	if counted > 0 {
+		pool.takeOut(now, max(0, counted-pool.taken(now)))
+	}
+}
+
+// mostUnleased returns how many tokens beyond its lease one report may take from a pool. A monthly pool gets any more
+// from the ledger. Such use has piled up while the home was unreachable, so the pool may have started with it.
+func (pool *keyPool) mostUnleased(mesh *meshState) float64 {
+	if !mesh.followsLedger {
+		return math.Inf(1)
+	}
+	return max(1, pool.limit.mostGuessed(mesh.known))
+}
