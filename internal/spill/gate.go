@@ -34,10 +34,11 @@ func (g *Gate) Admit(now time.Time, rank Rank) (Slot, bool) {
 	if !g.hasLimit {
 		return Slot{}, true
 	}
-	if !g.region.limit.Admit(now, rank) {
+	ticket, ok := g.region.limit.Admit(now, rank)
+	if !ok {
 		return Slot{}, false
 	}
-	return Slot{gate: g, rank: rank}, true
+	return Slot{gate: g, rank: rank, ticket: ticket}, true
 }
 
 // CountDiverted counts a request that g has refused, and that goes through another gate instead.
@@ -54,8 +55,9 @@ func (g *Gate) CountRejected() {
 
 // A Slot is a request's place in a limit. The zero value belongs to a request that needs none.
 type Slot struct {
-	gate *Gate
-	rank Rank
+	gate   *Gate
+	rank   Rank
+	ticket Ticket
 }
 
 // IsHeld reports whether the request counts against a limit.
@@ -85,5 +87,5 @@ func (s Slot) Release(now time.Time, client uint64, r Result) {
 		}
 	case Unknown, Unanswered:
 	}
-	region.limit.Done(now, r)
+	region.limit.Done(now, s.ticket, r)
 }

@@ -19,32 +19,30 @@ const (
 // A Limit bounds the requests of one node and one upstream that wait for one region. The zero value is open. It is safe
 // for concurrent use.
 type Limit struct {
-	mu         sync.Mutex // guards the rest
-	waiting    float64    // the requests that hold a slot
-	offeredAt  time.Time
-	admittedAt time.Time
-	refusedAt  [Probe]time.Time // by rank
-	pacedAt    time.Time        // when a request last took the fraction of a slot
-	lastWait   time.Duration
-	control    control
+	mu        sync.Mutex // guards the rest
+	holders   holders
+	offeredAt time.Time
+	refusedAt [Probe]time.Time // by rank
+	pacedAt   time.Time        // when a request last took the fraction of a slot
+	lastWait  time.Duration
+	control   control
 }
 
 // Admit takes a slot for a request, or reports that there is none. The caller must call Done for each admitted request.
-func (l *Limit) Admit(now time.Time, rank Rank) bool {
+func (l *Limit) Admit(now time.Time, rank Rank) (Ticket, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.Sub(l.offeredAt) > forgetAfter {
 		l.control = control{}
 	}
 	l.offeredAt = now
+	l.holders.expire(now)
 	if !l.claim(now, rank) {
 		l.refusedAt[rank] = now
 		l.control.noteRefusal(now)
-		return false
+		return Ticket{}, false
 	}
-	l.waiting++
-	l.admittedAt = now
-	return true
+	return l.holders.add(now), true
 }
 
 // claim reports whether a request may take a slot.
@@ -57,7 +55,7 @@ func (l *Limit) claim(now time.Time, rank Rank) bool {
 			return false // the parts alone don't keep ranks apart if there are few slots
 		}
 	}
-	free := parts[rank]*l.control.slots - l.waiting
+	free := parts[rank]*l.control.slots - l.holders.count
 	switch {
 	case free >= 1:
 		return true
@@ -65,19 +63,24 @@ func (l *Limit) claim(now time.Time, rank Rank) bool {
 		l.pacedAt = now // the fraction of a slot is in use for that fraction of the time
 		return true
 	}
-	return now.Sub(l.admittedAt) > 2*longestPause // long polls could otherwise keep all slots
+	return false
 }
 
 // Done frees the slot of a request, and takes its result into account.
-func (l *Limit) Done(now time.Time, r Result) {
+func (l *Limit) Done(now time.Time, t Ticket, r Result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.waiting--
-	if r.Outcome != Unknown && r.showsQueue() {
-		l.lastWait = r.Waited
+	l.holders.remove(t)
+	showsQueue := r.Outcome != Unknown && r.showsQueue()
+	if showsQueue {
+		l.holders.observeWait(now, r.Waited)
+	}
+	r.held = min(r.Waited, l.holders.longestHold())
+	if showsQueue {
+		l.lastWait = r.held
 	}
 	if r.Outcome != Unknown {
-		l.control.observe(now, r, l.waiting)
+		l.control.observe(now, r, l.holders.count)
 	}
 }
 

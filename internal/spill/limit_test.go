@@ -23,6 +23,8 @@ func TestARegionKeepsItsOwnClientsAndUsesItsSpareCapacity(t *testing.T) {
 		"patient clients":              {own: 100, moved: 400, capacity: 120, patience: 30 * time.Second},
 		"only sticky sessions":         {own: 100, moved: 100, capacity: 140, senders: 8, ranks: []spill.Rank{spill.Session}},
 		"a slower region":              {own: 100, moved: 100, capacity: 140, delay: time.Second},
+		"long polls":                   {own: 100, moved: 100, capacity: 140, polls: 0.2, pollTime: 25 * time.Second},
+		"a slow service":               {own: 100, moved: 100, capacity: 140, delay: 5 * time.Second, usual: 6 * time.Second, patience: 15 * time.Second},
 		"errors after a long queue":    {own: 100, moved: 100, capacity: 140, senders: 8, maxWait: 500 * time.Millisecond},
 		"errors after a short queue":   {own: 100, moved: 100, capacity: 140, maxWait: 150 * time.Millisecond},
 		"errors at ten times the load": {own: 100, moved: 1000, capacity: 140, maxWait: 150 * time.Millisecond},
@@ -68,6 +70,27 @@ func TestARegionWithAmpleCapacityGetsTheRequestsDespiteItsOwnFaults(t *testing.T
 	}
 }
 
+func TestLongPollsDoNotKeepALimitLowAfterASlowMoment(t *testing.T) {
+	t.Parallel()
+	for name, m := range map[string]model{
+		"no polls":           {moved: 100},
+		"a few polls":        {moved: 100, polls: 0.02, pollTime: 25 * time.Second},
+		"many polls":         {moved: 100, polls: 0.2, pollTime: 25 * time.Second},
+		"a small service":    {moved: 10, polls: 0.2, pollTime: 25 * time.Second},
+		"streams of an hour": {moved: 100, polls: 0.05, pollTime: time.Hour},
+	} {
+		m.capacity = 1000
+		m.delay = 800 * time.Millisecond
+		m.faultFrom = 30 * time.Second
+		m.faultUntil = 33 * time.Second
+		for seed := range uint64(seeds) {
+			if refused := m.run(seed, length).share(time.Minute, length, isMoved, isRefused); refused > 0 {
+				t.Errorf("%s, seed %d: %.3f of the requests are refused after the region has recovered", name, seed, refused)
+			}
+		}
+	}
+}
+
 func TestLowerRanksAreRefusedFirst(t *testing.T) {
 	t.Parallel()
 	ranks := []spill.Rank{spill.Low, spill.Normal, spill.High, spill.Critical, spill.Session}
@@ -94,16 +117,25 @@ func overloaded(t *testing.T) (*spill.Limit, time.Time) {
 		if waited > time.Minute {
 			t.Fatal("the limit stays open")
 		}
-		l.Admit(now, spill.Normal)
+		ticket, ok := l.Admit(now, spill.Normal)
+		if !ok {
+			t.Fatal("an open limit refuses a request")
+		}
 		now = now.Add(waited)
-		l.Done(now, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: usual})
+		l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: usual})
 	}
 	return l, now
 }
 
+// admits takes a slot that is never released, and reports whether there was one.
+func admits(l *spill.Limit, now time.Time, rank spill.Rank) bool {
+	_, ok := l.Admit(now, rank)
+	return ok
+}
+
 // fill takes all slots.
 func fill(l *spill.Limit, now time.Time) {
-	for l.Admit(now, spill.Session) {
+	for admits(l, now, spill.Session) {
 		continue
 	}
 }
@@ -112,7 +144,7 @@ func TestAFullLimitAdmitsProbes(t *testing.T) {
 	t.Parallel()
 	l, now := overloaded(t)
 	fill(l, now)
-	if !l.IsFull(now) || !l.Admit(now, spill.Probe) {
+	if !l.IsFull(now) || !admits(l, now, spill.Probe) {
 		t.Errorf("the limit is not full, or refuses a probe")
 	}
 }
@@ -121,13 +153,13 @@ func TestRequestsThatNeverEndCannotKeepAllSlots(t *testing.T) {
 	t.Parallel()
 	l, now := overloaded(t)
 	fill(l, now)
-	for range 11 {
+	for range 5 {
 		now = now.Add(time.Second)
-		if l.Admit(now, spill.Normal) {
+		if admits(l, now, spill.Normal) {
 			return
 		}
 	}
-	t.Error("no request is admitted for eleven seconds")
+	t.Error("no request is admitted for five seconds")
 }
 
 func TestALimitOpensWhenItIsNoLongerNeeded(t *testing.T) {
@@ -138,8 +170,8 @@ func TestALimitOpensWhenItIsNoLongerNeeded(t *testing.T) {
 	}
 	for range 300 {
 		now = now.Add(100 * time.Millisecond)
-		if l.Admit(now, spill.Normal) {
-			l.Done(now, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Usual: usual})
+		if ticket, ok := l.Admit(now, spill.Normal); ok {
+			l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Usual: usual})
 		}
 	}
 	if !l.IsOpen(now) || l.IsFull(now) {

@@ -27,9 +27,13 @@ type model struct {
 	roundTrip time.Duration // between the regions
 	patience  time.Duration
 	maxWait   time.Duration // a request that would wait longer fails at once; zero means no bound
+	polls     float64       // the share of the moved requests that wait for pollTime, and need no capacity
+	pollTime  time.Duration
+	usual     time.Duration // of the other requests
 
 	// From the time faultFrom, the region has these faults, whatever its load.
 	faultFrom     time.Duration
+	faultUntil    time.Duration // zero means for ever
 	delay, spread time.Duration
 	failures      float64
 }
@@ -72,6 +76,7 @@ func isRefused(r record) bool { return r.isRefused }
 type response struct {
 	at     time.Duration
 	limit  *spill.Limit
+	ticket spill.Ticket
 	result spill.Result
 }
 
@@ -104,7 +109,7 @@ func (m model) run(seed uint64, length time.Duration) (all records) {
 	for at := time.Duration(0); at < length; at += seconds(r.random.ExpFloat64() / rate) {
 		for len(r.pending) > 0 && r.pending[0].at <= at {
 			done := heap.Pop(&r.pending).(response)
-			done.limit.Done(start.Add(done.at), done.result)
+			done.limit.Done(start.Add(done.at), done.ticket, done.result)
 		}
 		if r.random.Float64()*rate < m.own {
 			outcome, _ := r.serve(at, 0)
@@ -122,13 +127,17 @@ func (r *modelRun) move(at time.Duration) record {
 		rank = r.ranks[r.random.IntN(len(r.ranks))]
 	}
 	limit := &r.limits[r.random.IntN(len(r.limits))]
-	if !limit.Admit(start.Add(at), rank) {
+	ticket, ok := limit.Admit(start.Add(at), rank)
+	if !ok {
 		return record{at: at, isMoved: true, rank: rank, isRefused: true}
 	}
-	outcome, waited := r.serve(at, r.roundTrip)
-	result := spill.Result{Rank: rank, Outcome: outcome, Waited: waited, Usual: usual}
-	heap.Push(&r.pending, response{at: at + waited, limit: limit, result: result})
-	return record{at: at, isMoved: true, rank: rank, outcome: outcome}
+	result := spill.Result{Rank: rank, Outcome: spill.Served, Waited: r.pollTime, Usual: r.pollTime}
+	if r.polls == 0 || r.random.Float64() >= r.polls {
+		result.Outcome, result.Waited = r.serve(at, r.roundTrip)
+		result.Usual = cmp.Or(r.usual, usual)
+	}
+	heap.Push(&r.pending, response{at: at + result.Waited, limit: limit, ticket: ticket, result: result})
+	return record{at: at, isMoved: true, rank: rank, outcome: result.Outcome}
 }
 
 // serve puts a request in the queue. The region also works on the requests whose clients have given up.
@@ -141,7 +150,7 @@ func (r *modelRun) serve(at, roundTrip time.Duration) (outcome spill.Outcome, wa
 	r.freeAt = at + queue + seconds(1/r.capacity)
 	waited = r.freeAt - at + latency + roundTrip
 	outcome = spill.Served
-	if at >= r.faultFrom {
+	if at >= r.faultFrom && (r.faultUntil == 0 || at < r.faultUntil) {
 		waited += r.delay + seconds(r.random.Float64()*r.spread.Seconds())
 		if r.random.Float64() < r.failures {
 			outcome = spill.Failed

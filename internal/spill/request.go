@@ -35,6 +35,8 @@ type Result struct {
 	Outcome Outcome
 	Waited  time.Duration // for the response head
 	Usual   time.Duration // how long the requests of its route wait without a queue
+
+	held time.Duration // the part of Waited before the slot expired
 }
 
 // delay returns how much longer than usual the request has waited.

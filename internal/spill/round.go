@@ -46,7 +46,7 @@ func (r *round) add(now time.Time, result Result, allowed time.Duration) {
 	}
 	r.count(result.Outcome)
 	r.parts += parts[result.Rank]
-	r.held += min(result.Waited, result.Usual+allowed)
+	r.held += min(result.held, result.Usual+allowed)
 	if result.Outcome == Failed {
 		r.errors++
 	}
