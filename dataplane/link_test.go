@@ -461,6 +461,9 @@ func TestWhatNoRegionHasRoomForIsRefusedEarly(t *testing.T) {
 		if text := metricsText(t, eu.reg); !strings.Contains(text, `meshgw_shed_total{priority="normal",reason="no_room"}`) {
 			t.Errorf("not counted:\n%s", text)
 		}
+		if got := eu.tally(t, "meshgw_region_full_total", "us"); got != float64(refused) {
+			t.Errorf("the metric counts %v requests for which us was full, want %d", got, refused)
+		}
 	})
 }
 

@@ -84,6 +84,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	if x.Forwarded == nil {
 		u.Shared.Traffic.FromClients[x.Priority].Add(1)
 		if u.Rejects(x.Priority) {
+			fw.countFullRegions(u)
 			return fw.rejectForRoom(x)
 		}
 	} else {

@@ -167,6 +167,16 @@ func (fw *Forwarder) rejectForRoom(x *exchange.Exchange) bool {
 	return x.RejectOverloaded(fw.Metrics, "no_room", "No region has capacity for the request.")
 }
 
+// countFullRegions counts a request that is rejected because of the capacity that the regions publish.
+func (fw *Forwarder) countFullRegions(u *live.Upstream) {
+	plan := u.RegionPlan.Load()
+	for i := range plan.Regions {
+		if r := &plan.Regions[i]; r.IsFull {
+			fw.Metrics.RegionFull.WithLabelValues(u.Name, r.Region).Inc()
+		}
+	}
+}
+
 // isFullFor reports whether the region of e refuses moved requests of u.
 func isFullFor(u *live.Upstream, e *endpoint.Endpoint) bool {
 	r := u.RegionPlan.Load().RegionOf(e)
