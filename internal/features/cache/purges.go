@@ -77,8 +77,8 @@ func newPurges(now func() time.Time, apply func([]*purge)) *purges {
 // EmptyRow returns a replica of the feature's state that belongs to no node, for checking a snapshot.
 func EmptyRow(now func() time.Time) states.Row { return newPurges(now, func([]*purge) {}).row() }
 
-func (p *purges) row() states.Row {
-	return states.Row{Name: "cache-purges", State: p.saved, File: p.saved.File, Backup: states.BackedUp}
+func (ps *purges) row() states.Row {
+	return states.Row{Name: "cache-purges", State: ps.saved, File: ps.saved.File, Backup: states.BackedUp}
 }
 
 // decodePurge returns a purge of everything if the content is unreadable. It is always safe to purge too much.

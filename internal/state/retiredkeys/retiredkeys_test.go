@@ -32,11 +32,11 @@ func (forgetfulDir) Read(string) ([]byte, error)       { return nil, nil }
 func (forgetfulDir) Write(string, []byte) error        { return nil }
 func (forgetfulDir) SetAsideUnrecovered(string, error) {}
 
-func newList(t testing.TB, mesh meshrecord.ID, started time.Time, primary []byte) *retiredkeys.List {
-	t.Helper()
+func newList(tb testing.TB, mesh meshrecord.ID, started time.Time, primary []byte) *retiredkeys.List {
+	tb.Helper()
 	record, err := meshrecord.Open(forgetfulDir{}, true, zerolog.Nop())
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	record.Establish(mesh)
 	list := retiredkeys.New(retiredkeys.Config{
@@ -50,9 +50,9 @@ func newList(t testing.TB, mesh meshrecord.ID, started time.Time, primary []byte
 }
 
 // rotated returns the list of a node whose mesh has replaced oldKey with newKey.
-func rotated(t testing.TB, mesh meshrecord.ID) *retiredkeys.List {
-	t.Helper()
-	list := newList(t, mesh, before, newKey)
+func rotated(tb testing.TB, mesh meshrecord.ID) *retiredkeys.List {
+	tb.Helper()
+	list := newList(tb, mesh, before, newKey)
 	list.Retire(oldKey)
 	return list
 }
