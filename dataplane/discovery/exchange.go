@@ -33,6 +33,11 @@ func (s nameServers) exchange(
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		response, size, err := s.send(ctx, network, server, question)
+		if err == nil && response.Rcode == dns.RcodeFormatError { // the server may not know EDNS (RFC 6891, section 7)
+			plain := question.Copy()
+			plain.Extra = nil
+			response, size, err = s.send(ctx, network, server, plain)
+		}
 		if err == nil {
 			err = checkDefinite(response)
 		}

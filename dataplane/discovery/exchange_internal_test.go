@@ -101,6 +101,20 @@ func TestAnAnswerThatMayBeIncompleteIsRepeatedOverTCP(t *testing.T) {
 	}
 }
 
+func TestAServerThatRejectsEDNSIsAskedWithoutIt(t *testing.T) {
+	t.Parallel()
+	servers := serveDNS(t, func(w dns.ResponseWriter, question *dns.Msg) {
+		response := responseWith(question, 1)
+		if question.IsEdns0() != nil {
+			response = new(dns.Msg).SetRcodeFormatError(question)
+		}
+		_ = w.WriteMsg(response)
+	}, nil)
+	if response, err := servers.query(t.Context(), "shop.test.", dns.TypeA); err != nil || len(response.Answer) != 1 {
+		t.Errorf("got %v, %v", response, err)
+	}
+}
+
 func TestResponsesToOtherQuestionsAreIgnored(t *testing.T) {
 	t.Parallel()
 	servers := serveDNS(t, func(w dns.ResponseWriter, question *dns.Msg) {
