@@ -184,3 +184,40 @@ routes:
 		}
 	}
 }
+
+func TestARouteForHTTPHidesNoGuardFromARouteForAllListeners(t *testing.T) {
+	t.Parallel()
+	g := behindBalancer(t, proxytest.Config{Routes: `
+upstreams: [{name: up, endpoints: ["${SERVICE}"]}]
+routes:
+  - {name: site, upstream: up}
+  - {name: admin, match: [{path_prefix: /admin}], allow: [192.0.2.0/24], upstream: up}
+  - {name: tls-only, listeners: [https], match: [{path_prefix: /tls}], allow: [192.0.2.0/24], upstream: up}
+  - name: notice
+    hosts: [notice.test]
+    listeners: [http]
+    match: [{path_prefix: /admin}]
+    respond: {status: 200, body: Please use HTTPS.}
+  - {name: to-https, hosts: [redirect.test], listeners: [http], match: [{path_prefix: /admin}], redirect: {scheme: https}}
+  - {name: open, hosts: [open.test], listeners: [http], match: [{path_prefix: /admin}], upstream: up}
+`})
+	for _, c := range []struct {
+		scheme, host, path string
+		status             int
+	}{
+		{"https", "notice.test", "/shop;x", 200},
+		{"https", "notice.test", "/admin;x/users", 400},
+		{"https", "notice.test", "/admin%0A", 400},
+		{"https", "redirect.test", "/admin;x/users", 403},
+		{"http", "notice.test", "/admin;x/users", 400},
+		{"http", "redirect.test", "/shop;x", 200},
+		{"http", "redirect.test", "/admin;x/users", 400},
+		{"http", "redirect.test", "/admin%0A", 400},
+		{"http", "open.test", "/admin;x/users", 200}, // the plain paths of these two are open over HTTP
+		{"http", "open.test", "/tls;x", 200},
+	} {
+		if got := g.Get(c.path, "Host: "+c.host, "X-Forwarded-Proto: "+c.scheme).Status; got != c.status {
+			t.Errorf("%s://%s%s: got %d, want %d", c.scheme, c.host, c.path, got, c.status)
+		}
+	}
+}

@@ -72,6 +72,11 @@ func (t *Table) RuleBehindRedirect(r *Request) *Rule {
 	return rule
 }
 
+// servesHTTPS reports whether the route applies to the listener https.
+func (r *Rule) servesHTTPS() bool {
+	return len(r.Spec.Listeners) == 0 || slices.Contains(r.Spec.Listeners, "https")
+}
+
 // isHTTPSOnly reports whether the route lists the listener https, but not the listener http.
 func (r *Rule) isHTTPSOnly() bool {
 	return slices.Contains(r.Spec.Listeners, "https") && !slices.Contains(r.Spec.Listeners, "http")

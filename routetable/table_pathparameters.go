@@ -21,15 +21,28 @@ var slashInParameter = regexp.MustCompile(`;[^/]*%(?:2F|5C)`)
 // without skipping a guard of rule. All other requests with such a path must be rejected.
 func (t *Table) ProtectedPath(r *Request, rule *Rule) (path []byte, canHandOver bool) {
 	path, canHandOver = t.protectedPathOnListener(r, rule)
-	if path != nil || !r.isHTTPSAtProxy() || !rule.isHTTPSOnly() {
+	if path != nil || r.Listener != "http" || !rule.servesHTTPS() {
 		return path, canHandOver
 	}
-	// The rule has won on the listener https, so the guards there count even if a route for http hides them. Handing the
+	if !r.HTTPS && t.forwardsLenientReading(r, rule) {
+		return nil, false
+	}
+	// The rule also serves the listener https, so the guards there count even if a route for http hides them. Handing the
 	// request over would lead to that route.
 	secure := *r
 	secure.Listener = "https"
 	path, _ = t.protectedPathOnListener(&secure, rule)
 	return path, false
+}
+
+// forwardsLenientReading reports whether the lenient reading of r would reach the upstream of rule anyway.
+func (t *Table) forwardsLenientReading(r *Request, rule *Rule) bool {
+	bare := r.lenientReading()
+	hit, ok := t.Match(&bare)
+	if !ok {
+		return false
+	}
+	return hit.Rule == rule || (hit.Rule.sharesUpstream(rule) && !hit.Rule.RewritesPath())
 }
 
 // protectedPathOnListener is ProtectedPath for the routes that can serve a request on the listener of r.
@@ -38,11 +51,7 @@ func (t *Table) protectedPathOnListener(r *Request, rule *Rule) (path []byte, ca
 		return nil, false
 	}
 	hasBreak := bytes.HasSuffix(r.Path, []byte("%0A"))
-	bare := *r
-	bare.Path = r.barePath()
-	if hasBreak {
-		bare.Path = bytes.TrimSuffix(bare.Path, []byte("%0A"))
-	}
+	bare := r.lenientReading()
 	other := t.RuleBehindRedirect(&bare)
 	ok := other != nil
 	if other == rule || slices.ContainsFunc(rule.Spec.Match, namesSemicolon) {
@@ -99,6 +108,16 @@ func (r *Rule) skipsLimitOf(other *Rule) bool {
 func namesSemicolon(m Match) bool {
 	text := m.Path + m.PathPrefix + characterClass.ReplaceAllString(m.PathRegex, "")
 	return strings.Contains(text, ";") || strings.Contains(strings.ToUpper(text), "%3B")
+}
+
+// lenientReading returns r without the parts of its path that some servers ignore.
+func (r *Request) lenientReading() Request {
+	bare := *r
+	bare.Path = r.barePath()
+	if bytes.HasSuffix(r.Path, []byte("%0A")) {
+		bare.Path = bytes.TrimSuffix(bare.Path, []byte("%0A"))
+	}
+	return bare
 }
 
 // barePath returns the canonical path of r without the parameters of its segments.
