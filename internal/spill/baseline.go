@@ -33,9 +33,10 @@ type baseline struct {
 	responses int // up to jitterMemory
 }
 
-// allowedDelay returns the longest delay that shows no queue.
+// allowedDelay returns the longest delay that shows no queue. The allowed queue does not grow with the region's
+// delay, because the timeout of health checks does not either.
 func (b *baseline) allowedDelay() time.Duration {
-	return b.delay + b.delay/4 + allowedQueue + min(time.Second, 4*b.jitter)
+	return b.delay + allowedQueue + min(time.Second, 4*b.jitter)
 }
 
 // isUneven reports whether the region's responses differ by a good part of the allowed queue.
@@ -44,7 +45,7 @@ func (b *baseline) isUneven() bool { return b.jitter > allowedQueue/2 }
 // observeResponse takes the delay of a response into account.
 func (b *baseline) observeResponse(delay time.Duration) {
 	if b.responses == 0 {
-		b.delay = delay // moved requests cannot have delayed the first of them
+		b.delay = delay // too long if it includes a new connection or the queue of other nodes
 	} else {
 		b.jitter += (max(0, b.lastDelay-delay) - b.jitter) / time.Duration(b.responses)
 	}

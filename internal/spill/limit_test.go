@@ -108,6 +108,26 @@ func TestLowerRanksAreRefusedFirst(t *testing.T) {
 	}
 }
 
+// The first response from a distant region also waits for a new connection, which takes up to two more round trips.
+func TestASlowFirstResponseDoesNotLengthenTheAllowedQueue(t *testing.T) {
+	t.Parallel()
+	const first = usual + 400*time.Millisecond
+	for queue, wantsOpen := range map[time.Duration]bool{150 * time.Millisecond: true, 250 * time.Millisecond: false} {
+		l := new(spill.Limit)
+		now := start
+		waited := first
+		for range 5 {
+			ticket, _ := l.Admit(now, spill.Normal)
+			now = now.Add(waited)
+			l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: usual})
+			waited = first + queue
+		}
+		if isOpen := l.IsOpen(now); isOpen != wantsOpen {
+			t.Errorf("with a queue of %v, IsOpen is %t, want %t", queue, isOpen, wantsOpen)
+		}
+	}
+}
+
 // overloaded returns a limit that a growing queue has lowered, and the time of its last result.
 func overloaded(t *testing.T) (*spill.Limit, time.Time) {
 	t.Helper()
