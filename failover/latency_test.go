@@ -81,6 +81,17 @@ func TestOnlyALastingSlowdownAtHomeChangesWhatALongWaitIs(t *testing.T) {
 	}
 }
 
+func TestMovedRequestsAloneDoNotSetTheUsualLatency(t *testing.T) {
+	const slow = 2 * time.Second
+	for _, isMoved := range []bool{true, false} {
+		var l failover.TypicalLatency
+		observeFor(&l, start, time.Minute, isMoved, func() time.Duration { return slow })
+		if isUsual := l.Usual() >= slow; isUsual == isMoved {
+			t.Errorf("after responses that took %v (moved: %t), the usual latency is %v", slow, isMoved, l.Usual())
+		}
+	}
+}
+
 func TestTheSlowFifthOfARoutesResponsesIsUsual(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	mixed := func() time.Duration {
