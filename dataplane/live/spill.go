@@ -31,6 +31,7 @@ func (p *Planner) setGates(u *Upstream, plan *RegionPlan, mesh *Mesh, regions []
 		plan.Regions[i].Gate = gate
 		if gate.BecameFull {
 			p.log.Warn().Str("upstream", u.label()).Str("endpoint_region", regions[i].Name).
+				Str("reason", "the region is full, so further moved requests go elsewhere or are rejected").
 				Msg("requests that were moved to a region fail there too")
 		}
 	}
