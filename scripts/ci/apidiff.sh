@@ -15,19 +15,16 @@ work=$(mktemp -d)
 trap 'git worktree remove --force "$work/old"; rm -rf "$work"' EXIT
 git worktree add --quiet --detach "$work/old" "$release"
 
-# apidiff identifies a type by the path of its package, even if other programs can name the type only through an alias.
-# So if a package has moved from internal/NAME to internal/GROUP/NAME, move it in the release too.
-for dir in "$work"/old/internal/*; do
-	from=internal/${dir##*/}
-	[ ! -d "$from" ] || continue
-	for to in internal/*/"${dir##*/}"; do
-		[ -d "$to" ] && [ ! -e "$work/old/$to" ] || continue
-		mkdir -p "$work/old/${to%/*}"
-		mv "$dir" "$work/old/$to"
-		find "$work/old" -name '*.go' -exec sed -i -E "s#(\"github.com/meshgw/meshgw/)$from([\"/])#\\1$to\\2#" {} +
-		break
-	done
-done
+# apidiff identifies a type by its name and the path of its package, even if other programs cannot name the type.
+# So if an internal type has moved, move it in the release too. Its fields are then compared as usual.
+# Usage: move_type OLD_PACKAGE OLD_NAME NEW_PACKAGE NEW_NAME
+move_type() {
+	[ -d "$work/old/$1" ] || return 0
+	mv "$work/old/$1" "$work/old/$3"
+	gofmt -w -r "$2 -> $4" "$work/old/$3"
+	find "$work/old" -name '*.go' -exec sed -i -E -e "s#/meshgw/$1\"#/meshgw/$3\"#" -e "s#\\b${1##*/}\\.$2\\b#${1##*/}.$4#g" {} +
+}
+move_type internal/apikey Label internal/credentials KeyLabel
 
 GOBIN="$work" go install golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 
