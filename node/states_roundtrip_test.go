@@ -275,7 +275,7 @@ func writeLedger(t *rapid.T, node testNode, state states.State) {
 	case 3:
 		l.RequireOpening()
 		entries[0].Amount = 5000
-		l.Open(map[billing.Month][]ledger.Entry{month: entries})
+		l.Open(map[billing.Month][]ledger.Entry{month: entries}, l.Batched())
 	case 4:
 		change, err := l.ExtraChange(now, month, entries[0].Key, int64(anyValue.Draw(t, "extra")))
 		mustSucceed(t, errors.Join(err, l.Merge(now, change)))

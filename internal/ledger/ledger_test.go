@@ -265,7 +265,7 @@ func TestOpeningsAtSeveralNodesAddTheMissingUseOnce(t *testing.T) {
 		a.Seal(at(0), january, []Entry{entry(1, 30)})
 		fetch(t, at(0), b, a)
 		for _, l := range []*Ledger{a, b} {
-			l.Open(map[billing.Month][]Entry{january: {entry(1, 100*round)}})
+			l.Open(map[billing.Month][]Entry{january: {entry(1, 100*round)}}, l.Batched())
 		}
 		fetch(t, at(0), a, b)
 		if got := amounts(a)[1]; got != 100*round || a.AwaitsOpening() {
@@ -303,7 +303,7 @@ func sample(tb testing.TB) *Ledger {
 	l.Seal(at(foldAfter), january, []Entry{entry(1, -1)})
 	l.Beat(at(foldAfter))
 	l.RequireOpening()
-	l.Open(map[billing.Month][]Entry{january: {entry(3, 70)}})
+	l.Open(map[billing.Month][]Entry{january: {entry(3, 70)}}, l.Batched())
 	change, err := l.ExtraChange(at(0), january, 1, 5000)
 	if err != nil || l.Merge(at(0), change) != nil {
 		tb.Fatal("the extra amount was not set")

@@ -26,20 +26,32 @@ func (l *Ledger) RequireOpening() {
 	}
 }
 
-// Open raises the opening balances, so that each count is at least its amount in totals. The ledger must already have
-// all batches whose requests these amounts include, or they are counted twice.
-func (l *Ledger) Open(totals map[billing.Month][]Entry) {
+// Batched returns the count of each slot without its opening balance.
+func (l *Ledger) Batched() map[Slot]int64 {
+	batched := make(map[Slot]int64, l.Keys())
+	for _, month := range l.Months() {
+		for e := range l.Sums(month) {
+			batched[e.Slot] += e.Amount
+		}
+		for e := range l.openings[month].counts.all() {
+			batched[e.Slot] -= e.Amount
+		}
+	}
+	return batched
+}
+
+// Open raises each opening balance to the difference between totals and batched, which is a result of Batched. That
+// result must have all batches whose requests the totals include, or these requests are counted twice.
+func (l *Ledger) Open(totals map[billing.Month][]Entry, batched map[Slot]int64) {
 	for month, entries := range totals {
-		var missing []Entry
+		var balances []Entry
 		for _, e := range entries {
-			counted, _ := l.Sum(e.Slot)
-			if e.Amount > counted {
-				e.Amount -= counted
-				missing = append(missing, e)
+			e.Amount -= batched[e.Slot]
+			if e.Amount > 0 {
+				balances = append(balances, e)
 			}
 		}
-		raised := slices.AppendSeq(missing, l.openings[month].counts.all())
-		l.mergeOpening(month, newCounts(raised))
+		l.mergeOpening(month, newCounts(balances))
 	}
 	if l.AwaitsOpening() {
 		l.era++

@@ -154,8 +154,9 @@ func (l *Limiter) leave(out *quota.Output) {
 func (l *Limiter) recordsLoop(ctx context.Context) {
 	tick := time.NewTicker(recordsInterval)
 	defer tick.Stop()
-	l.state.AddRecords(l.sendHints(l.engine.NewRecords(l.now(), l.state.now(), nil))) // handovers need the wall clock from the start
-	due := l.recordsDue                                                               // nil until gap fires
+	first := l.engine.NewRecords(l.now(), l.state.now(), nil) // handovers need the wall clock from the start
+	l.state.AddRecords(l.sendHints(first))
+	due := l.recordsDue // nil until gap fires
 	var gap <-chan time.Time
 	for {
 		select {

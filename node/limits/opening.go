@@ -24,6 +24,9 @@ const (
 	firstOpenerWait = 3 * time.Second
 	otherOpenerWait = 30 * time.Second
 
+	// refundDelay is how long a refund that the ledger has may take to reach the records at this node.
+	refundDelay = 3 * time.Second
+
 	// ledgerHome is the Home of the records that are made from the ledger. No node has this ID.
 	ledgerHome = 1
 )
@@ -49,6 +52,8 @@ type opener struct {
 	readySince time.Time // since when all nodes have a ledger and are in contact; zero otherwise
 	totals     map[billing.Month][]ledger.Entry
 	totalsAt   time.Time
+	batched    map[ledger.Slot]int64 // nil until the ledger has all batches from before totalsAt
+	batchedAt  time.Time
 }
 
 // openingLoop follows upgrades and downgrades of the mesh until ctx ends.
@@ -81,19 +86,22 @@ func (l *Limiter) stepToOpening(o *opener) {
 	}
 	l.sendRecords()
 	if hasOlderPeer || !l.peersOfLedger.KnowsAllNodes() || !accounts.HasHeardAll(ledger.LateAfter, peers) {
-		o.readySince = time.Time{}
-		o.totals = nil
+		*o = opener{wasAwaited: true, hasShared: o.hasShared}
 		return
 	}
 	l.open(o, peers)
 }
 
-// open writes the opening balance in two steps. It reads the records, and then waits for the batches that were sealed
-// until then. The difference is what the older nodes have served, less the requests between the two steps.
+// open writes the opening balance in three steps. It reads the records, waits for the batches that were sealed until
+// then, and waits for the records to show the refunds in these batches. The difference is what the older nodes have
+// served, less the requests between the first two steps.
 func (l *Limiter) open(o *opener, peers []books.Peer) {
 	wait := firstOpenerWait
 	if slices.ContainsFunc(peers, func(p books.Peer) bool { return p.IsAlive && p.Name < l.name }) {
 		wait = otherOpenerWait
+	}
+	if o.totals != nil {
+		lowerTotals(o.totals, l.state.recordedTotals())
 	}
 	switch {
 	case o.readySince.IsZero():
@@ -102,10 +110,31 @@ func (l *Limiter) open(o *opener, peers []books.Peer) {
 	case o.totals == nil:
 		o.totals = l.state.recordedTotals()
 		o.totalsAt = time.Now()
-	case l.state.books.HasHeardAll(time.Since(o.totalsAt), peers):
-		l.state.books.Open(o.totals)
+	case o.batched == nil:
+		if l.state.books.HasHeardAll(time.Since(o.totalsAt), peers) {
+			o.batched = l.state.books.Batched()
+			o.batchedAt = time.Now()
+		}
+	case time.Since(o.batchedAt) >= refundDelay:
+		l.state.books.Open(o.totals, o.batched)
 		*o = opener{wasAwaited: true}
 		l.log.Info().Msg("the ledger has taken over the counts of monthly quotas")
+	}
+}
+
+// lowerTotals lowers each total to its amount in a later reading. A total that has fallen included a request that has
+// since been refunded.
+func lowerTotals(totals, later map[billing.Month][]ledger.Entry) {
+	for month, entries := range totals {
+		amounts := make(map[ledger.Slot]int64, len(later[month]))
+		for _, e := range later[month] {
+			amounts[e.Slot] = e.Amount
+		}
+		for i, e := range entries {
+			if amount, ok := amounts[e.Slot]; ok {
+				entries[i].Amount = min(e.Amount, amount)
+			}
+		}
 	}
 }
 

@@ -149,10 +149,16 @@ func (b *Books) RequireOpening() {
 	b.change(func(ledger.Now) { b.ledger.RequireOpening() })
 }
 
-// Open is ledger.Ledger.Open.
-func (b *Books) Open(totals map[billing.Month][]ledger.Entry) {
+// Batched is ledger.Ledger.Batched, and includes this node's latest requests.
+func (b *Books) Batched() (batched map[ledger.Slot]int64) {
 	b.change(func(now ledger.Now) {
 		b.seal(now)
-		b.ledger.Open(totals)
+		batched = b.ledger.Batched()
 	})
+	return batched
+}
+
+// Open is ledger.Ledger.Open.
+func (b *Books) Open(totals map[billing.Month][]ledger.Entry, batched map[ledger.Slot]int64) {
+	b.change(func(ledger.Now) { b.ledger.Open(totals, batched) })
 }
