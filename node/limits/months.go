@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/internal/billing"
+	"github.com/meshgw/meshgw/node/internal/books"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -11,12 +12,19 @@ import (
 
 func monthOf(r *quota.Record) billing.Month { return billing.MonthAt(r.MonthStart()) }
 
+func writerOf(r *quota.Record) books.Run { return books.Run{Node: r.Home, Incarnation: r.Incarnation} }
+
 // counts reads all records, and returns the count of each key of a month.
 func (s *State) counts(month billing.Month) map[quota.Key]billing.Count {
+	return s.countsExcept(month, nil)
+}
+
+// countsExcept is like counts, but leaves out the records of some homes.
+func (s *State) countsExcept(month billing.Month, ignored map[books.Run]bool) map[quota.Key]billing.Count {
 	var records []quota.Record
 	resets := largestRecords{resets: map[quota.Key]time.Time{}}
 	s.eachRecord(func(r *quota.Record) {
-		if !r.Monthly || monthOf(r) != month || isGapMarker(r) {
+		if !r.Monthly || monthOf(r) != month || isGapMarker(r) || ignored[writerOf(r)] {
 			return
 		}
 		records = append(records, *r)

@@ -49,6 +49,7 @@ func (noPeers) KnowsAllNodes() bool { return true }
 type opener struct {
 	wasAwaited bool      // the ledger awaited an opening at the last step
 	hasShared  bool      // the older nodes have got the ledger's counts
+	hasOpened  bool      // this node has written an opening, and has seen no older node since
 	readySince time.Time // since when all nodes have a ledger and are in contact; zero otherwise
 	totals     map[billing.Month][]ledger.Entry
 	totalsAt   time.Time
@@ -66,6 +67,7 @@ func (l *Limiter) stepToOpening(o *opener) {
 	accounts := l.state.books
 	peers := l.peersOfLedger.Peers()
 	hasOlderPeer := len(books.Older(peers)) > 0
+	o.hasOpened = o.hasOpened && !hasOlderPeer
 	if hasOlderPeer && (accounts.IsActive() || len(accounts.Months()) > 0) {
 		accounts.RequireOpening()
 	}
@@ -74,7 +76,7 @@ func (l *Limiter) stepToOpening(o *opener) {
 			l.state.dropMonthlyRecords()
 			l.state.file.Touch()
 		}
-		*o = opener{}
+		*o = opener{hasOpened: o.hasOpened}
 		return
 	}
 	accounts.Activate()
@@ -86,7 +88,7 @@ func (l *Limiter) stepToOpening(o *opener) {
 	}
 	l.sendRecords()
 	if hasOlderPeer || !l.peersOfLedger.KnowsAllNodes() || !accounts.HasHeardAll(ledger.LateAfter, peers) {
-		*o = opener{wasAwaited: true, hasShared: o.hasShared}
+		*o = opener{wasAwaited: true, hasShared: o.hasShared, hasOpened: o.hasOpened}
 		return
 	}
 	l.open(o, peers)
@@ -100,15 +102,21 @@ func (l *Limiter) open(o *opener, peers []books.Peer) {
 	if slices.ContainsFunc(peers, func(p books.Peer) bool { return p.IsAlive && p.Name < l.name }) {
 		wait = otherOpenerWait
 	}
+	// An older node's record can require a further opening. The other records have been taken over by then, and lack the
+	// refunds between the two openings.
+	var takenOver map[books.Run]bool
+	if o.hasOpened {
+		takenOver = l.state.books.KnownProcesses()
+	}
 	if o.totals != nil {
-		lowerTotals(o.totals, l.state.recordedTotals())
+		lowerTotals(o.totals, l.state.recordedTotals(takenOver))
 	}
 	switch {
 	case o.readySince.IsZero():
 		o.readySince = time.Now()
 	case time.Since(o.readySince) < wait:
 	case o.totals == nil:
-		o.totals = l.state.recordedTotals()
+		o.totals = l.state.recordedTotals(takenOver)
 		o.totalsAt = time.Now()
 	case o.batched == nil:
 		if l.state.books.HasHeardAll(time.Since(o.totalsAt), peers) {
@@ -117,7 +125,7 @@ func (l *Limiter) open(o *opener, peers []books.Peer) {
 		}
 	case time.Since(o.batchedAt) >= refundDelay:
 		l.state.books.Open(o.totals, o.batched)
-		*o = opener{wasAwaited: true}
+		*o = opener{wasAwaited: true, hasOpened: true}
 		l.log.Info().Msg("the ledger has taken over the counts of monthly quotas")
 	}
 }
@@ -138,13 +146,13 @@ func lowerTotals(totals, later map[billing.Month][]ledger.Entry) {
 	}
 }
 
-// recordedTotals returns each key's largest record that no reset has made void.
-func (s *State) recordedTotals() map[billing.Month][]ledger.Entry {
+// recordedTotals returns each key's largest record that no reset has made void, except for those of the ignored homes.
+func (s *State) recordedTotals(ignored map[books.Run]bool) map[billing.Month][]ledger.Entry {
 	totals := map[billing.Month][]ledger.Entry{}
 	s.noteResets(s.records())
 	current := billing.MonthAt(s.now())
 	for month := current - 1; month <= current+1; month++ {
-		for key, count := range s.counts(month) {
+		for key, count := range s.countsExcept(month, ignored) {
 			e := ledger.Entry{Slot: s.books.SlotOf(key), Limit: count.Limit, Amount: count.Used}
 			totals[month] = append(totals[month], e)
 		}
@@ -175,7 +183,7 @@ func (s *State) reviewRecords(records []quota.Record) {
 	for i := range records {
 		r := &records[i]
 		// The records that homes write during an opening exceed the ledger by the requests that the opening has lost.
-		if isMonthlyCount(r) && s.exceedsLedger(r) && !hasLedger[books.Run{Node: r.Home, Incarnation: r.Incarnation}] {
+		if isMonthlyCount(r) && s.exceedsLedger(r) && !hasLedger[writerOf(r)] {
 			s.books.RequireOpening()
 			return
 		}
@@ -233,7 +241,7 @@ func (s *State) eachLedgerRecord(do func(*quota.Record)) {
 // addLedgerRecords gives older nodes the counts that no record shows yet.
 func (s *State) addLedgerRecords() {
 	recorded := map[quota.Key]int64{}
-	for _, entries := range s.recordedTotals() {
+	for _, entries := range s.recordedTotals(nil) {
 		for _, e := range entries {
 			recorded[quota.Key(e.Key)] = e.Amount
 		}

@@ -138,7 +138,7 @@ func TestEachUpgradeAddsTheUseOfTheOlderReleaseOnce(t *testing.T) {
 	})
 }
 
-func TestARequestThatIsRefundedDuringTheOpeningIsNotBilled(t *testing.T) {
+func TestRequestsThatAreRefundedDuringTheOpeningAreNotBilled(t *testing.T) {
 	for refundAfter := 250 * time.Millisecond; refundAfter < 12*time.Second; refundAfter += 500 * time.Millisecond {
 		synctest.Test(t, func(t *testing.T) {
 			l := monthly(1000)
@@ -146,15 +146,18 @@ func TestARequestThatIsRefundedDuringTheOpeningIsNotBilled(t *testing.T) {
 			dir := openTestDir(t)
 			asOlderRelease(t, dir, l, 1, 100)
 			a := startAlone(t, dir, 2, l)
-			a.serve(l, 1) // counted in advance
+			a.serve(l, 10) // counted in advance
 			time.Sleep(refundAfter)
 			refund := quota.Ask{Limit: l, Key: a.Key(l, []byte("acme")), Charge: quota.ChargeBack}
-			billing.Add(a, &refund, -1)
-			a.Take([]quota.Ask{refund})
-			time.Sleep(15 * time.Second)
+			for range 10 {
+				billing.Add(a, &refund, -1)
+				a.Take([]quota.Ask{refund})
+				time.Sleep(400 * time.Millisecond)
+			}
+			time.Sleep(30 * time.Second)
 			counts := a.CountsOf(billing.MonthAt(noon))
-			if got := counts.Of(l, refund.Key).Used; got > 100 || got < 99 || counts.Gap() != "" {
-				t.Errorf("refund after %v: got %d and the gap %q, want 99 or 100", refundAfter, got, counts.Gap())
+			if got := counts.Of(l, refund.Key).Used; got > 100 || got < 90 || counts.Gap() != "" {
+				t.Errorf("refund after %v: got %d and the gap %q, want 90 to 100", refundAfter, got, counts.Gap())
 			}
 		})
 	}
