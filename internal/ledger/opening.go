@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"slices"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -38,6 +39,29 @@ func (l *Ledger) Batched() map[Slot]int64 {
 		}
 	}
 	return batched
+}
+
+// Recent returns what the batches that have arrived within maxAge add to each slot. It lacks the batches that are old
+// enough to have been folded.
+func (l *Ledger) Recent(now Now, maxAge time.Duration) map[Slot]int64 {
+	recent := map[Slot]int64{}
+	for _, b := range l.books {
+		for _, r := range b.runs {
+			r.addArrivalsAfter(now.Elapsed-maxAge, recent)
+		}
+	}
+	return recent
+}
+
+func (r *run) addArrivalsAfter(elapsed time.Duration, amounts map[Slot]int64) {
+	for _, kept := range r.kept {
+		if kept.arrivedAt <= elapsed {
+			continue
+		}
+		for e := range kept.counts.all() {
+			amounts[e.Slot] += e.Amount
+		}
+	}
 }
 
 // Open raises each opening balance to the difference between totals and batched, which is a result of Batched. That

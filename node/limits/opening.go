@@ -27,6 +27,10 @@ const (
 	// refundDelay is how long a refund that the ledger has may take to reach the records at this node.
 	refundDelay = 3 * time.Second
 
+	// olderRecordDelay is how long a home of 0.8.0 may take to write its first record of a key. Until then, it adds any
+	// other record to its own count. It is below the age at which the ledger folds a batch.
+	olderRecordDelay = 12 * time.Second
+
 	// ledgerHome is the Home of the records that are made from the ledger. No node has this ID.
 	ledgerHome = 1
 )
@@ -47,14 +51,20 @@ func (noPeers) KnowsAllNodes() bool { return true }
 
 // opener is the progress of this node towards writing the opening balance.
 type opener struct {
-	wasAwaited bool      // the ledger awaited an opening at the last step
-	hasShared  bool      // the older nodes have got the ledger's counts
+	wasAwaited bool // the ledger awaited an opening at the last step
+	sharing    sharing
 	hasOpened  bool      // this node has written an opening, and has seen no older node since
 	readySince time.Time // since when all nodes have a ledger and are in contact; zero otherwise
 	totals     map[billing.Month][]ledger.Entry
 	totalsAt   time.Time
 	batched    map[ledger.Slot]int64 // nil until the ledger has all batches from before totalsAt
 	batchedAt  time.Time
+}
+
+// sharing is the progress of this node in giving the ledger's counts to older nodes.
+type sharing struct {
+	beganAt time.Time
+	isDone  bool
 }
 
 // openingLoop follows upgrades and downgrades of the mesh until ctx ends.
@@ -66,11 +76,8 @@ func (l *Limiter) openingLoop(ctx context.Context) {
 func (l *Limiter) stepToOpening(o *opener) {
 	accounts := l.state.books
 	peers := l.peersOfLedger.Peers()
-	hasOlderPeer := len(books.Older(peers)) > 0
+	hasOlderPeer := l.noteOlderPeers(peers)
 	o.hasOpened = o.hasOpened && !hasOlderPeer
-	if hasOlderPeer && (accounts.IsActive() || len(accounts.Months()) > 0) {
-		accounts.RequireOpening()
-	}
 	if !accounts.NeedsRecords() {
 		if o.wasAwaited {
 			l.state.dropMonthlyRecords()
@@ -81,17 +88,41 @@ func (l *Limiter) stepToOpening(o *opener) {
 	}
 	accounts.Activate()
 	o.wasAwaited = true
-	if hasOlderPeer && !o.hasShared && l.peersOfLedger.KnowsAllNodes() {
-		o.hasShared = true
-		l.state.addLedgerRecords()
-		l.mesh.Push()
+	if hasOlderPeer && l.peersOfLedger.KnowsAllNodes() {
+		l.shareCounts(&o.sharing)
 	}
 	l.sendRecords()
 	if hasOlderPeer || !l.peersOfLedger.KnowsAllNodes() || !accounts.HasHeardAll(ledger.LateAfter, peers) {
-		*o = opener{wasAwaited: true, hasShared: o.hasShared, hasOpened: o.hasOpened}
+		*o = opener{wasAwaited: true, sharing: o.sharing, hasOpened: o.hasOpened}
 		return
 	}
 	l.open(o, peers)
+}
+
+// noteOlderPeers reports whether a peer has no ledger, and then makes the homes write records.
+func (l *Limiter) noteOlderPeers(peers []books.Peer) bool {
+	accounts := l.state.books
+	hasOlderPeer := len(books.Older(peers)) > 0
+	l.state.hasOlderPeer.Store(hasOlderPeer)
+	if hasOlderPeer && (accounts.IsActive() || len(accounts.Months()) > 0) {
+		accounts.RequireOpening()
+	}
+	return hasOlderPeer
+}
+
+// shareCounts gives the ledger's counts to older nodes twice. The second time adds the requests from just before these
+// nodes came, which were too recent the first time. The homes write records of all later requests.
+func (l *Limiter) shareCounts(s *sharing) {
+	switch {
+	case s.beganAt.IsZero():
+		s.beganAt = time.Now()
+	case !s.isDone && time.Since(s.beganAt) >= 2*olderRecordDelay:
+		s.isDone = true
+	default:
+		return
+	}
+	l.state.addLedgerRecords()
+	l.mesh.Push()
 }
 
 // open writes the opening balance in three steps. It reads the records, waits for the batches that were sealed until
@@ -213,13 +244,17 @@ func (s *State) resetOf(k quota.Key) (reset quota.Record, ok bool) {
 // dropMonthlyRecords is called after an opening.
 func (s *State) dropMonthlyRecords() { s.reviewRecords(s.records()) }
 
-// eachLedgerRecord calls do with a record for each count of the ledger. Charged is zero, so a home of 0.8.0 only raises
-// its pool to such a record. That home also ignores a record unless Charged has grown, so each amount gets an
-// incarnation of its own.
+// eachLedgerRecord calls do with a record for each count of the ledger. A home of 0.8.0 must not add requests that it
+// has charged itself. So Charged is zero, and the records leave out what such a home may not have recorded yet. That
+// home also ignores a record unless Charged has grown, so each amount gets an incarnation of its own.
 func (s *State) eachLedgerRecord(do func(*quota.Record)) {
+	var minAge time.Duration
+	if s.hasOlderPeer.Load() {
+		minAge = olderRecordDelay
+	}
 	now := s.now().Truncate(time.Second)
 	for _, month := range s.books.Months() {
-		for key, count := range s.books.Counts(month) {
+		for key, count := range s.books.CountsBefore(month, minAge) {
 			r := quota.Record{
 				Key:         key,
 				Limit:       count.Limit,

@@ -191,3 +191,33 @@ func TestAnOlderNodeGetsTheCountsAndItsUseIsAdded(t *testing.T) {
 		a.wantBill(t, l, 65, true)
 	})
 }
+
+// A home of 0.8.0 would add such requests to its own count of them.
+func TestRecordsLeaveOutRequestsThatAnOlderHomeMayNotHaveRecorded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := monthly(1000)
+		dir := openTestDir(t)
+		a := startAlone(t, dir, 1, l)
+		key := a.Key(l, []byte("acme"))
+		a.serve(l, 120)
+		time.Sleep(time.Minute + openingInterval/2)
+
+		a.Count(l, key, 10) // the older home has charged these before this node knows its release
+		time.Sleep(time.Second)
+		a.setPeers(books.Peer{Name: "old", ID: 2, IsAlive: true, IsOlder: true})
+		time.Sleep(9 * time.Second)
+		if got := a.state.counts(billing.MonthAt(noon))[key].Used; got != 120 {
+			t.Errorf("the older home first gets %d requests, want 120", got)
+		}
+		time.Sleep(time.Minute)
+		if got := a.state.counts(billing.MonthAt(noon))[key].Used; got != 130 {
+			t.Errorf("the older home later gets %d requests, want 130", got)
+		}
+
+		a.Count(l, key, 10)
+		a.stop()
+		if got := asOlderRelease(t, dir, l, 2, 0); got != 130 {
+			t.Errorf("the file has %d requests, want 130", got)
+		}
+	})
+}

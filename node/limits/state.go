@@ -37,6 +37,8 @@ type State struct {
 	secretUsed atomic.Bool // the node has had routes, so clients may depend on its secret
 	hasStopped atomic.Bool // see fileSnapshot
 
+	hasOlderPeer atomic.Bool // see eachLedgerRecord
+
 	mu          sync.Mutex // guards the rest
 	allFresh    bool       // takeFresh returns all records
 	freshKeys   []string   // takeFresh returns these

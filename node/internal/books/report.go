@@ -24,10 +24,17 @@ func (b *Books) UsedNow(k quota.Key) int64 {
 
 // Counts returns the count of each key of a month, without the counts that resets have replaced.
 func (b *Books) Counts(month billing.Month) map[quota.Key]billing.Count {
+	return b.CountsBefore(month, 0)
+}
+
+// CountsBefore is like Counts, but leaves out the requests of which this node has learned within minAge.
+func (b *Books) CountsBefore(month billing.Month, minAge time.Duration) map[quota.Key]billing.Count {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	recent := b.ledger.Recent(b.now(), minAge)
 	counts := map[quota.Key]billing.Count{}
 	for e := range b.ledger.Sums(month) {
+		e.Amount -= max(0, recent[e.Slot])
 		if k := quota.Key(e.Key); e.Reset == b.resets[k] && e.Amount > 0 {
 			counts[k] = billing.Count{Limit: e.Limit, Used: e.Amount, WasReset: e.Reset != 0}
 		}
