@@ -192,6 +192,9 @@ func checksEndpoints(p *probe) {
 	if p.node != p.mesh.nodes[0] || p.uses("trial") {
 		return // only the endpoints' region checks them, and the status lists no upstream on trial
 	}
+	if p.uses("skip-check") {
+		return // that entry gives the check a path, so it is no longer a check of the connection
+	}
 	isChecked := func(e api.Endpoint) bool {
 		return slices.ContainsFunc(e.Verdicts, func(v api.Verdict) bool { return v.Check != "unknown" })
 	}
