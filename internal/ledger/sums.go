@@ -45,7 +45,7 @@ func (s *sums) apply(month billing.Month, c counts, sign int64) {
 		done++
 		if done%entriesPerLock == 0 {
 			s.mu.Unlock()
-			s.mu.Lock() //nolint:staticcheck // the waiting readers go first
+			s.mu.Lock() // the waiting readers go first
 		}
 	}
 }

@@ -232,7 +232,7 @@ func (a *audit) checkAll(lag time.Duration) {
 func (a *audit) checkExcess(m *machine, month time.Time, used map[int]int64) {
 	for i, amount := range used {
 		request := a.requests[i]
-		isOfMonth := request.month.IsZero() || request.month == month
+		isOfMonth := request.month.IsZero() || request.month.Equal(month)
 		if amount != 1 || !request.isBilled || !isOfMonth {
 			a.log.fail("%s bills %d for request %d in %v: %+v", m.name, amount, i, month, request)
 		}
@@ -241,7 +241,7 @@ func (a *audit) checkExcess(m *machine, month time.Time, used map[int]int64) {
 
 func (a *audit) checkLoss(m *machine, month time.Time, used map[int]int64, before time.Time) {
 	for i, request := range a.requests {
-		isDue := request.isBilled && !request.mayBeLost && request.month == month && request.at.Before(before)
+		isDue := request.isBilled && !request.mayBeLost && request.month.Equal(month) && request.at.Before(before)
 		if isDue && used[i] == 0 {
 			a.log.fail("%s lacks request %d, which %s served %v ago", m.name, i, request.node.name, time.Since(request.at))
 		}
