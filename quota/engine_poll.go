@@ -163,7 +163,7 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 		en.mu.Unlock()
 		return
 	}
-	if until := en.formerHomeAnswersBy(to, members); now < until && !e.leaving {
+	if until := en.formerHomeAnswersBy(to, members, e.homes.isBilled(en.limit)); now < until && !e.leaving {
 		e.schedule(en, until)
 		en.mu.Unlock()
 		return
