@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/state/endpointset"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -126,6 +127,31 @@ func TestEveryWayIntoAnotherRegionPassesItsLimit(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMovedRequestsGiveWayToTheQueueThatARegionsNodesReport(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		spec := inTwoRegions(n.startSmallService("home").addr, "127.0.0.1:1")
+		spec.Upstreams[0].MaxConnections = 1
+		receiver := n.startGateway(dataplane.Config{}, spec)
+		var clients sync.WaitGroup
+		clients.Go(func() { receiver.flood(t, get) })
+		time.Sleep(5 * time.Second)
+		report := failover.Loads{Incarnation: 1, Loads: receiver.Loads(0, 0)}
+		clients.Wait()
+		if backlog := receiver.Loads(0, 0)[0].Backlog; backlog != 0 {
+			t.Errorf("the backlog is %v after the queue has drained", backlog)
+		}
+
+		sender := n.startGateway(dataplane.Config{}, withoutEU(n.startSmallService("us").addr))
+		peers := []failover.Peer{{ID: "us-1", Region: "us", Incarnation: 1, Ready: true, Loads: report}}
+		sender.SetMesh(&dataplane.Mesh{View: failover.NewView(failover.Peer{ID: "eu-1", Region: "eu", Ready: true}, peers)})
+		if got := sender.flood(t, get).by; got["us"] > 100 || got["overloaded"] < 300 {
+			t.Errorf("got %v after the report %+v, want far fewer than the 200 requests that us could serve", got, report)
+		}
+	})
 }
 
 func TestAFullRegionShowsInTheStatusTheMetricsAndTheLog(t *testing.T) {

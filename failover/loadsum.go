@@ -178,6 +178,7 @@ func (l *Load) add(o Load) {
 	l.Foreign += o.Foreign
 	l.Demand += o.Demand
 	l.Wanted += o.Wanted
+	l.Backlog += o.Backlog
 }
 
 // dropOutdated drops loads that were not told again: the node has gone, or its table has no such upstream any more.
@@ -194,11 +195,14 @@ func (s *LoadSum) dropOutdated(now time.Time) {
 
 // SplitLoads returns loads in parts of at most size bytes when encoded, whatever the rates are.
 func SplitLoads(loads []Load, size int) (parts [][]Load) {
-	const head, rates, level = 8, 4 * 5, 7 * 2
+	const head, rates, level, backlog = 8, 4 * 5, 7 * 2, 5
 	first := 0
 	used := 0
 	for i, load := range loads {
 		next := head + len(load.Upstream) + rates + level
+		if load.Backlog > 0 {
+			next += backlog
+		}
 		used += next
 		if used > size && i > first {
 			parts = append(parts, loads[first:i])

@@ -3,6 +3,7 @@ package failover
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -52,6 +53,18 @@ func (r *regionNodes) sumOf(upstream string) (Load, bool) {
 		}
 	}
 	return Load{}, false
+}
+
+// queueWait returns how long the requests for an upstream wait for a connection on average, by Little's law.
+func (r *regionNodes) queueWait(upstream string) time.Duration {
+	sum, ok := r.sumOf(upstream)
+	if !ok {
+		for i := range r.peers {
+			load, _ := r.peers[i].Loads.on(upstream)
+			sum.add(load)
+		}
+	}
+	return time.Duration(sum.Backlog / max(1, sum.Demand) * float64(time.Second))
 }
 
 // drawn returns the indexes of nodes in an order that differs for each node self, and changes little with the nodes.
@@ -160,6 +173,9 @@ func (v *View) Region(upstream, region string, direct bool) Region {
 	if direct || region == v.self.Region {
 		r.Access = FullAccess
 		r.Room = unlimitedCapacity
+	}
+	if direct && region != v.self.Region {
+		r.QueueWait = v.nodesOf(region).queueWait(upstream)
 	}
 	for name, wanted := range v.wanted[upstream] {
 		if name != region && name != v.self.Region {

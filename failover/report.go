@@ -109,6 +109,10 @@ type Load struct {
 	Wanted   float64 // rate that the node wants to send to other regions: see RegionSplit
 	Level    Level   // the health of the node's region
 
+	// Backlog is the number of requests that wait for a connection to the endpoints of the node's region. It is set only
+	// if other regions reach these endpoints directly, because their requests then don't wait in the same queue.
+	Backlog float64
+
 	// Questioned is set in the sum of a region if any of its nodes reports an impaired level.
 	Questioned bool
 }
@@ -155,12 +159,13 @@ func (l Loads) on(upstream string) (Load, bool) {
 // WorthSending reports whether loads differ enough from those last sent. Demand and
 // headroom must have changed by 20 requests/s and by a fifth, so that an idle mesh
 // stays quiet. Traffic between regions is always sent, since the sending region
-// regulates itself by it. So is every change of the level.
+// regulates itself by it. So is every change of the level or the backlog.
 func WorthSending(told, now []Load) bool {
 	return !slices.EqualFunc(told, now, func(a, b Load) bool {
 		return a.Upstream == b.Upstream &&
 			a.Level == b.Level &&
 			a.Questioned == b.Questioned &&
+			a.Backlog == b.Backlog &&
 			similarRate(a.Demand, b.Demand) &&
 			similarRate(a.Headroom, b.Headroom) &&
 			sameOrIdle(a.Foreign, b.Foreign) &&

@@ -88,6 +88,18 @@ func TestViewAssignsTwoCheckersAndAThirdInDoubt(t *testing.T) {
 	}
 }
 
+func TestADirectSenderKnowsTheQueueAtTheNodesOfARegion(t *testing.T) {
+	idle := peer("x", "us", failover.Verdict{}, failover.Load{Demand: 10})
+	busy := peer("y", "us", failover.Verdict{}, failover.Load{Demand: 10, Backlog: 30})
+	v := failover.NewView(peer("c", "eu", failover.Verdict{}, failover.Load{}), []failover.Peer{idle, busy})
+	if got := v.Region("a", "us", true).QueueWait; got != 1500*time.Millisecond {
+		t.Errorf("the clients of us wait %v, want 1.5s", got)
+	}
+	if !failover.WorthSending(idle.Loads.Loads, busy.Loads.Loads) {
+		t.Error("a new backlog is not worth sending")
+	}
+}
+
 func TestViewAddsUpWhatNodesTell(t *testing.T) {
 	load := failover.Load{Headroom: 100, Foreign: 10, Demand: 7, Wanted: 5}
 	stale := peer("s", "us", failover.Verdict{}, load)

@@ -144,8 +144,24 @@ func (u *Upstream) Load(rate, cpu float64) failover.Load {
 		Demand:   r.demand(),
 		Wanted:   plan.Split.Wanted + refusedHere,
 		Level:    plan.level,
+		Backlog:  u.unseenBacklog(r),
 		Headroom: failover.Headroom(rate, cpu, plan.MaxConcurrent, r.inflight, mean),
 	}
+}
+
+// unseenBacklog returns the value of failover.Load.Backlog. It is a whole number, so that a node without a lasting queue
+// has nothing new to report.
+func (u *Upstream) unseenBacklog(r TrafficRates) float64 {
+	if !u.Direct || u.Protocol == routetable.TCP {
+		return 0
+	}
+	var queued int64 // r.backlog also has the requests that wait for other regions
+	for _, e := range u.Endpoints {
+		if e.Local {
+			queued += e.State.Queued.Load()
+		}
+	}
+	return math.Floor(min(r.backlog, float64(queued)))
 }
 
 // slotTime estimates how long a request holds one of the slots, from the average number in use, the rate of requests

@@ -37,6 +37,7 @@ type control struct {
 	recent   tally // since the last cut
 	baseline baseline
 	trial    trial
+	backlog  backlog
 }
 
 func (c *control) isOpen() bool { return c.slots == 0 }
@@ -105,7 +106,10 @@ func (c *control) adjust(now time.Time, waiting float64) {
 		c.judgeFailures(now)
 	case c.isFailing(now):
 		c.answerFailures(now)
-	case c.isOpen(), c.mayBeFailing(now):
+	case c.backlog.needsCut(now):
+		c.hasQueued = true
+		c.cut(now)
+	case c.isOpen(), c.mayBeFailing(now), c.backlog.isLong():
 	default:
 		c.relax(now, waiting)
 	}

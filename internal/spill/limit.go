@@ -84,6 +84,13 @@ func (l *Limit) Done(now time.Time, t Ticket, r Result) {
 	}
 }
 
+// ObserveBacklog takes into account how long the region's own clients wait at its nodes.
+func (l *Limit) ObserveBacklog(now time.Time, wait time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.control.backlog.observe(now, wait)
+}
+
 // ForgetFailures opens a limit that only failures have lowered. It is for a region whose own outage begins or ends,
 // because the failures of an outage say nothing about its capacity.
 func (l *Limit) ForgetFailures() {

@@ -119,6 +119,7 @@ func (m *Moves) newGate(now time.Time, r failover.Region, isDark bool) Gate {
 		state.hasOutage = hasOutage
 		state.limit.ForgetFailures() // not at each update, because a last resort needs its limit too
 	}
+	state.limit.ObserveBacklog(now, r.QueueWait)
 	g := Gate{
 		region:    state,
 		hasLimit:  !isFailing && !isDark, // such a region has no successes to protect
