@@ -17,6 +17,7 @@ func (e *Engine) Poll(now time.Duration, out *Output) (next time.Duration) {
 	now -= e.epoch
 	e.nextPoll.Store(math.MaxInt64)
 	out.reset()
+	e.homes.prepareForRecords(now)
 	if e.peers.NeedsRefresh(now) {
 		e.refreshMembership(now)
 	}

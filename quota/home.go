@@ -33,6 +33,8 @@ type homes struct {
 	unknownLimits uint64 // reports on limits that are not configured here
 	hadLocalMonth bool   // a monthly quota was Local, so its usage is kept even if the limit has been removed
 
+	hasFollowedLedger bool // see prepareForRecords
+
 	received recentHandovers
 	// handoverSeq is the sequence number of the last handover that was sent for a rate limit.
 	handoverSeq     int64
@@ -107,6 +109,7 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 		hs.reviewMonthlyPool(now, key, l, mesh)
 		mesh.counted = hs.counted(key, l)
 		mesh.followsLedger = mesh.counted > 0 && !hs.ledger.NeedsRecords()
+		hs.hasFollowedLedger = hs.hasFollowedLedger || mesh.followsLedger
 	}
 	pool := hs.byKey[key]
 	if pool == nil {

@@ -70,9 +70,6 @@ func (hs *homes) limitOf(k Key, l *Limit) *Limit {
 // writesRecords reports whether the use of a long quota is kept in lasting records.
 func (hs *homes) writesRecords(isMonthly bool) bool { return !isMonthly || hs.ledger.NeedsRecords() }
 
-// isBilled reports whether the homes' counts of a limit go into records, which the ledger later takes over.
-func (hs *homes) isBilled(l *Limit) bool { return l.Monthly && hs.ledger.NeedsRecords() }
-
 // counted returns the ledger's count of a key, which is zero unless l is a monthly quota.
 func (hs *homes) counted(k Key, l *Limit) float64 {
 	if !l.Monthly {

@@ -105,6 +105,7 @@ func (e *Engine) DueRecords(now time.Duration, wallTime time.Time, dst []Record)
 
 // appendRecords writes the records of keys, which must include all due records.
 func (e *Engine) appendRecords(now time.Duration, wallTime time.Time, keys map[Key]struct{}, dst []Record) []Record {
+	e.homes.prepareForRecords(now)
 	e.homes.wallClock = wallClock{now, wallTime}
 	e.homes.dueRecords = make(map[Key]struct{})
 	steps := 0
@@ -191,6 +192,7 @@ func (e *Engine) ForgetRecord(r Record) {
 func (e *Engine) MergeRecord(now time.Duration, wallTime time.Time, r Record) bool {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
+	e.homes.prepareForRecords(now - e.epoch)
 	if r.IsReset() {
 		return e.mergeReset(now-e.epoch, wallTime, r)
 	}

@@ -85,16 +85,21 @@ func (hs *homes) refillPool(now time.Duration, k Key) {
 	if pool == nil || pool.limit.kind() == concurrencyLimit {
 		return
 	}
+	pool.forgetDebts()
+	unused := min(pool.capacity(), hs.mostUnused(now, k, pool.limit))
+	pool.bucket = bucket{max(0, unused) - pool.leasedTokens(now, true), now}
+	pool.auditBucket = bucket{pool.limit.Burst, now}
+	pool.usedUp = false
+}
+
+// forgetDebts clears all that a pool lacks outside its bucket.
+func (pool *keyPool) forgetDebts() {
 	if rec := pool.recovering; rec != nil {
 		rec.overdraft = overdraft{}
 		rec.surplus = overdraft{}
 		rec.reserved = 0
 		rec.localShare = 1 // the next report divides the burst again
 	}
-	unused := min(pool.capacity(), hs.mostUnused(now, k, pool.limit))
-	pool.bucket = bucket{max(0, unused) - pool.leasedTokens(now, true), now}
-	pool.auditBucket = bucket{pool.limit.Burst, now}
-	pool.usedUp = false
 }
 
 // refill makes an entry, which is not locked, forget that its key is used up.

@@ -221,3 +221,26 @@ func TestRecordsLeaveOutRequestsThatAnOlderHomeMayNotHaveRecorded(t *testing.T) 
 		}
 	})
 }
+
+func TestTokensThatNoRequestHasUsedStayOffTheBillAfterADowngrade(t *testing.T) {
+	// The lease of a crashed node and a lost refund have this effect. A large amount also causes a hint.
+	for _, lost := range []int64{7, 300, 880} {
+		synctest.Test(t, func(t *testing.T) {
+			l := monthly(1000)
+			a := startAlone(t, openTestDir(t), 1, l)
+			a.serve(l, 120)
+			time.Sleep(5 * time.Second)
+			a.Take([]quota.Ask{{Limit: l, Key: a.Key(l, []byte("acme")), Cost: lost, Charge: quota.ChargeAlways}})
+			time.Sleep(5 * time.Second)
+
+			a.setPeers(books.Peer{Name: "old", ID: 2, IsAlive: true, IsOlder: true})
+			time.Sleep(5 * time.Second)
+			a.serve(l, 5)
+			time.Sleep(time.Minute)
+			a.wantBill(t, l, 125, false)
+			a.setPeers()
+			time.Sleep(10 * time.Second)
+			a.wantBill(t, l, 125, true)
+		})
+	}
+}
