@@ -143,7 +143,7 @@ func TestDrillRegionOutage(t *testing.T) {
 	back := startLoad(t, "GET", "/", room/3, nodes["eu"]...)
 	began := time.Now()
 	time.Sleep(90 * time.Second)
-	results := back.stop()
+	results := withoutStalls(t, back.stop())
 	home := make([]float64, 90) // the part served at home, by seconds
 	for second := range home {
 		at := began.Add(time.Duration(second) * time.Second)

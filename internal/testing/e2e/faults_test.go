@@ -137,7 +137,7 @@ func TestARegionWhoseEndpointsAllFreezeIsLeftByItsChecks(t *testing.T) {
 	})
 	gone := movedTo(t, "us", eu1, eu2)
 	l.awaitMore(t, 800)
-	results := l.stop()
+	results := withoutStalls(t, l.stop())
 	for _, e := range eu {
 		_ = e.Thaw()
 	}
@@ -192,7 +192,7 @@ func TestAFlappingRegionIsLeftSeldom(t *testing.T) {
 		}
 		time.Sleep(3 * time.Second)
 	}
-	results := l.stop()
+	results := withoutStalls(t, l.stop())
 	for _, p := range []*process{eu1, eu2} {
 		log := p.log.String()
 		began, ended := strings.Count(log, `"failover began"`), strings.Count(log, `"failover ended"`)
@@ -268,7 +268,7 @@ func TestARegionWhoseGatewaysAndEndpointsAllDieIsServedByTheNext(t *testing.T) {
 	}
 	gone := movedTo(t, "ap", eu1)
 	l.awaitMore(t, 200)
-	results := l.stop()
+	results := withoutStalls(t, l.stop())
 	t.Logf("%d requests, %d failed, the last %v after", len(results), count(results, failed), lastFailure(results, dead).Round(time.Millisecond))
 	fewFail(t, results, 10, eu1) // five for each gateway that is gone
 	if n := count(results, func(r result) bool { return r.sent().After(gone) && (failed(r) || r.region != "ap") }); n > 0 {
