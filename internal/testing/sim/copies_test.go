@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/internal/state/owned"
 	"github.com/meshgw/meshgw/internal/state/states"
 	"github.com/meshgw/meshgw/issuance"
@@ -64,12 +65,20 @@ func (w *world) equalDigests() error {
 	first := w.machines[0].process.node.States().Replicated()
 	for _, m := range w.machines {
 		for i, row := range m.process.node.States().Replicated() {
+			if row.Name == "ledger" && m.month() != w.machines[0].month() {
+				continue // each node lets the ledger's months expire by its own clock, and its digest says which
+			}
 			if savedRow(row) && !bytes.Equal(row.State.Digest(), first[i].State.Digest()) {
 				return fmt.Errorf("%s at %s has another digest than at %s", row.Name, m.name, w.machines[0].name)
 			}
 		}
 	}
 	return nil
+}
+
+// month returns the month that the machine's clock shows.
+func (m *machine) month() billing.Month {
+	return billing.MonthAt(time.Now().Add(time.Duration(m.clock.Load())))
 }
 
 // TestRowsThatNodesWriteLoseNoWriteAndUndoNoDeletion is about the rows that no user writes directly, such as the
