@@ -71,4 +71,21 @@ func (s *State) useSecret() {
 		s.secretKnown = true
 		close(s.secretReady)
 	}
+	s.file.Touch()
+}
+
+// saveSecret returns once the mesh's secret is on disk, or at once if the node does not have that secret yet.
+func (s *State) saveSecret() error {
+	s.mu.Lock()
+	isKnown := s.secretKnown
+	secret := s.secret.Load()
+	s.mu.Unlock()
+	if !isKnown || secret == s.savedSecret.Load() {
+		return nil
+	}
+	if err := s.file.Flush(); err != nil {
+		return err
+	}
+	s.savedSecret.Store(secret)
+	return nil
 }

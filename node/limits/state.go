@@ -37,6 +37,8 @@ type State struct {
 	secretUsed atomic.Bool // the node has had routes, so clients may depend on its secret
 	hasStopped atomic.Bool // see fileSnapshot
 
+	savedSecret atomic.Pointer[quota.Secret] // the last secret that saveSecret has written; nil before that
+
 	hasOlderPeer atomic.Bool // see eachLedgerRecord
 
 	mu          sync.Mutex // guards the rest
@@ -57,7 +59,8 @@ const (
 func OpenState(dir *datadir.Dir, now func() time.Time, log zerolog.Logger) (*State, error) {
 	s := newState(now)
 	node := saved.Node{Dir: dir, Log: log}
-	if err := errors.Join(s.file.Open(node), s.local.file.Open(node), s.books.Load(dir, log)); err != nil {
+	err := errors.Join(s.file.Open(node), s.local.file.Open(node), s.books.Load(dir, s.saveSecret, log))
+	if err != nil {
 		return nil, err
 	}
 	s.reviewRecords(s.records())

@@ -33,7 +33,7 @@ func load(t *testing.T, path string) *Books {
 	t.Cleanup(dir.Close)
 	b := New(func() time.Time { return noon })
 	b.Identify(1, 1, "eu-1")
-	if err := b.Load(dir, zerolog.Nop()); err != nil {
+	if err := b.Load(dir, func() error { return nil }, zerolog.Nop()); err != nil {
 		t.Fatal(err)
 	}
 	return b

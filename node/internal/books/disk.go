@@ -34,6 +34,8 @@ type disk struct {
 	file *saved.File
 	dir  *datadir.Dir // nil until Load is called
 
+	saveSecret func() error // see Load
+
 	mu           sync.Mutex // held while the files are written, and guards the rest
 	digest       []byte     // of what the files have
 	changes      uint64     // the ledger's Changes at that time
@@ -66,10 +68,12 @@ func (b *Books) restore(data []byte) (err error) {
 	return err
 }
 
-// Load restores the ledger of an earlier run. A damaged file is set aside.
-func (b *Books) Load(dir *datadir.Dir, log zerolog.Logger) error {
+// Load restores the ledger of an earlier run. A damaged file is set aside. saveSecret is called before each write, and
+// returns once the secret that keys are hashed with is on disk. No count can be found without that secret.
+func (b *Books) Load(dir *datadir.Dir, saveSecret func() error, log zerolog.Logger) error {
 	d := &b.disk
 	d.dir = dir
+	d.saveSecret = saveSecret
 	b.log = log
 	if err := d.file.Open(saved.Node{Dir: dir, Log: log}); err != nil {
 		return err
@@ -106,6 +110,9 @@ func (b *Books) save() error {
 // write saves what the files lack, followed by a change that the ledger does not have yet. The caller holds disk.mu.
 func (b *Books) write(change []byte) error {
 	d := &b.disk
+	if err := d.saveSecret(); err != nil {
+		return err
+	}
 	if !d.mayAppend || d.journalSize > max(d.snapshotSize, minJournal) {
 		if err := b.writeSnapshot(); err != nil {
 			return err
