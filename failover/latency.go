@@ -32,7 +32,7 @@ func (l *TypicalLatency) ObserveSuccess(now time.Time, latency time.Duration, is
 	if !isMoved && !l.hasHomeSuccess.Load() {
 		l.hasHomeSuccess.Store(true)
 	}
-	if l.usual.get() == 0 {
+	if l.usual.get().P90 == 0 {
 		l.Observe(latency)
 	} else if isMoved {
 		return
@@ -59,19 +59,20 @@ func (l *TypicalLatency) Observe(latency time.Duration) {
 // P90 returns the estimate; 0 before the first response.
 func (l *TypicalLatency) P90() time.Duration { return time.Duration(l.p90.Load()) }
 
-// Usual returns the usual latency, which a queue does not raise. It is at least a quarter of a second, and
-// stays at that while all requests have been moved. A node that starts during a failover would otherwise take the
+// Usual returns the usual latency, which a queue does not raise. Each percentile is at least a quarter of a second,
+// and stays at that while all requests have been moved. A node that starts during a failover would otherwise take the
 // queue of the receiving region for usual.
-func (l *TypicalLatency) Usual() time.Duration {
-	if !l.hasHomeSuccess.Load() {
-		return firstBucket
+func (l *TypicalLatency) Usual() Percentiles {
+	usual := l.usual.get()
+	if usual.P90 == 0 || !l.hasHomeSuccess.Load() {
+		return Percentiles{P10: firstBucket, P50: firstBucket, P90: firstBucket}
 	}
-	return max(firstBucket, l.usual.get())
+	return usual
 }
 
 // FarExceeded reports whether a wait is much longer than responses usually take.
 func (l *TypicalLatency) FarExceeded(waited time.Duration) bool {
-	p90 := cmp.Or(l.usual.get(), l.P90())
+	p90 := cmp.Or(l.usual.get().P90, l.P90())
 	if p90 == 0 {
 		return waited >= firstAbandonWait
 	}

@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,22 +24,31 @@ const (
 	firstBucket    = minAbandonWait / abandonFactor
 )
 
-// usualLatency is the lowest 90th percentile of the last periods, so a growing queue does not raise it. It is safe for
+// Percentiles describes how long the requests of a route wait for a response.
+type Percentiles struct{ P10, P50, P90 time.Duration }
+
+// usualLatency has the lowest percentiles of the last periods, so a growing queue does not raise them. It is safe for
 // concurrent use.
 type usualLatency struct {
-	lowest  atomic.Int64              // zero until the first period has ended
-	endsAt  atomic.Pointer[time.Time] // the earliest end of the current period; nil during the first period
+	lowest  atomic.Pointer[Percentiles] // nil until the first period has ended
+	endsAt  atomic.Pointer[time.Time]   // the earliest end of the current period; nil during the first period
 	buckets [latencyBuckets]atomic.Uint32
 
 	firstUntil atomic.Pointer[time.Time] // requests that began earlier correct the first period; nil during that period
 
-	mu      sync.Mutex                    // guards the rest, and is held to end a period
-	periods [latencyPeriods]time.Duration // a ring of percentiles
-	ended   int                           // the number of periods that have ended
-	first   latencyCounts                 // the responses of the first period
+	mu      sync.Mutex                  // guards the rest, and is held to end a period
+	periods [latencyPeriods]Percentiles // a ring
+	ended   int                         // the number of periods that have ended
+	first   latencyCounts               // the responses of the first period
 }
 
-func (u *usualLatency) get() time.Duration { return time.Duration(u.lowest.Load()) }
+// get returns zeros until the first period has ended.
+func (u *usualLatency) get() Percentiles {
+	if lowest := u.lowest.Load(); lowest != nil {
+		return *lowest
+	}
+	return Percentiles{}
+}
 
 func (u *usualLatency) add(now time.Time, latency time.Duration) {
 	i := 0
@@ -82,7 +90,7 @@ func (u *usualLatency) endPeriod(now time.Time) {
 		u.first = counts
 		u.firstUntil.Store(new(now.Add(firstPeriodMargin)))
 	}
-	u.periods[u.ended%latencyPeriods] = counts.p90()
+	u.periods[u.ended%latencyPeriods] = counts.percentiles()
 	u.ended++
 	u.updateLowest()
 	u.endsAt.Store(new(now.Add(latencyPeriod)))
@@ -96,20 +104,30 @@ func (u *usualLatency) correctFirstPeriod(bucket int) {
 		return // a later period has replaced it
 	}
 	u.first[bucket]++
-	u.periods[0] = u.first.p90()
+	u.periods[0] = u.first.percentiles()
 	u.updateLowest()
 }
 
-// updateLowest publishes the lowest percentile of the periods. The caller holds u.mu.
+// updateLowest publishes the lowest percentiles of the periods. The caller holds u.mu.
 func (u *usualLatency) updateLowest() {
-	u.lowest.Store(int64(slices.Min(u.periods[:min(u.ended, latencyPeriods)])))
+	lowest := u.periods[0]
+	for _, p := range u.periods[:min(u.ended, latencyPeriods)] {
+		lowest.P10 = min(lowest.P10, p.P10)
+		lowest.P50 = min(lowest.P50, p.P50)
+		lowest.P90 = min(lowest.P90, p.P90)
+	}
+	u.lowest.Store(&lowest)
 }
 
 // latencyCounts has the number of responses in each bucket.
 type latencyCounts [latencyBuckets]uint32
 
-// p90 returns the upper bound of the bucket with the 90th percentile.
-func (c *latencyCounts) p90() time.Duration {
+func (c *latencyCounts) percentiles() Percentiles {
+	return Percentiles{P10: c.percentile(10), P50: c.percentile(50), P90: c.percentile(90)}
+}
+
+// percentile returns the upper bound of the bucket with a percentile.
+func (c *latencyCounts) percentile(percent uint64) time.Duration {
 	var total, faster uint64
 	for _, n := range c {
 		total += uint64(n)
@@ -117,7 +135,7 @@ func (c *latencyCounts) p90() time.Duration {
 	bound := firstBucket
 	for _, n := range c {
 		faster += uint64(n)
-		if 10*faster < 9*total {
+		if 100*faster < percent*total {
 			bound = nextBucket(bound)
 		}
 	}

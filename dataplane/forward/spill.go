@@ -135,7 +135,7 @@ func (fw *Forwarder) release(
 		return
 	}
 	r := spill.Result{Waited: fw.Pauses.Running(since), Usual: x.Target.Latency.Usual()}
-	r.Outcome = loadOutcome(x, result, f, r.Waited > r.Usual)
+	r.Outcome = loadOutcome(x, result, f, r.Waited > r.Usual.P90)
 	a.slot.Release(now, clientHash(x.Client), r)
 }
 

@@ -49,11 +49,11 @@ func (c *control) noteRefusal(now time.Time) {
 
 // observe takes a result into account. waiting is the number of requests that still hold a slot.
 func (c *control) observe(now time.Time, r Result, waiting float64) {
+	if r.Outcome != Unanswered && r.showsQueue() {
+		c.baseline.observeResponse(r)
+	}
 	if now.Add(-r.Waited).Before(c.cutAt) {
 		return // a request from before the last cut does not show its effect
-	}
-	if r.Outcome != Unanswered && r.showsQueue() {
-		c.baseline.observeResponse(r.delay())
 	}
 	c.count(now, r)
 	if c.isRoundOver(now, waiting) {
@@ -68,6 +68,8 @@ func (c *control) isRoundOver(now time.Time, waiting float64) bool {
 	r := &c.round
 	length := now.Sub(r.began)
 	switch {
+	case r.mostly(c.baseline.isSlow) && !c.hasQueue():
+		return false // only more results can tell a short queue from chance
 	case !c.isOpen():
 		return length >= shortestRound && (r.results >= roundResults || c.slots < 2)
 	case r.results < roundResults, length < floodRound:
@@ -79,15 +81,24 @@ func (c *control) isRoundOver(now time.Time, waiting float64) bool {
 	return isFlooded || length >= shortestRound
 }
 
+// hasQueue reports whether the round shows a queue. A few late results are enough, or else many slow ones.
+func (c *control) hasQueue() bool {
+	r := &c.round
+	many := slowResults
+	if c.isOpen() {
+		many = keptResults // a wrong first cut would refuse requests although capacity is ample
+	}
+	return r.mostly(c.baseline.isLate) || (len(r.latest) >= many && r.mostly(c.baseline.isSlow))
+}
+
 // count adds a result to the round and to the recent results.
 func (c *control) count(now time.Time, r Result) {
-	allowed := c.baseline.allowedDelay()
-	isLate := r.delay() > allowed
+	isLate := c.baseline.isLate(r)
 	if c.isOpen() && isLate && !c.round.hasLate && c.round.failed == 0 {
 		c.round = round{} // earlier results would hide a new queue for one more round
 	}
 	c.round.hasLate = c.round.hasLate || isLate
-	c.round.add(now, r, allowed)
+	c.round.add(now, r, c.baseline.allowedWait(r))
 	if c.recent.results > max(recentResults, 2*c.round.results) {
 		c.recent = c.recent.halved()
 	}
@@ -96,7 +107,7 @@ func (c *control) count(now time.Time, r Result) {
 
 // adjust changes the slots at the end of a round.
 func (c *control) adjust(now time.Time, waiting float64) {
-	if c.round.delay() > c.baseline.allowedDelay() {
+	if c.hasQueue() {
 		c.answerQueue(now)
 		return
 	}
@@ -186,7 +197,7 @@ func (c *control) judgeFailures(now time.Time) {
 
 // cut lowers the slots, at least to the requests that the region has answered in the allowed time.
 func (c *control) cut(now time.Time) {
-	fitting := c.round.slotsFor(c.round.interval(now))
+	fitting := c.round.slotsFor(c.round.interval(now)) * max(deepestCut, c.round.answeredShare())
 	if !c.isOpen() {
 		fitting = min(max(fitting, deepestCut*c.slots), c.slots)
 	}
@@ -211,7 +222,7 @@ func (c *control) relax(now time.Time, waiting float64) {
 		c.slots = 0
 		c.hasQueued = false
 	case !c.round.hasRefused:
-	case isCalm && c.round.delay() <= c.baseline.delay+2*c.baseline.jitter:
+	case isCalm && !c.round.mostly(c.baseline.isAboveTypical):
 		c.slots *= calmGrowthFactor
 	default:
 		c.slots *= growthFactor

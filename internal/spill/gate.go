@@ -74,7 +74,9 @@ func (s Slot) Release(now time.Time, client uint64, r Result) {
 	}
 	r.Rank = s.rank
 	if s.gate.isHome {
-		r.Usual += homeAllowance
+		r.Usual.P10 += homeAllowance
+		r.Usual.P50 += homeAllowance
+		r.Usual.P90 += homeAllowance
 	}
 	region := s.gate.region
 	switch r.Outcome {

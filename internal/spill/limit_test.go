@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/spill"
 )
 
@@ -11,6 +12,27 @@ const (
 	length = 2 * time.Minute
 	seeds  = 3
 )
+
+// uneven gives a service responses that take 0.3 to 1.9 seconds, and gives the senders the matching usual latency.
+func uneven(m model) model {
+	m.delay = 300 * time.Millisecond
+	m.spread = 1600 * time.Millisecond
+	m.usual = failover.Percentiles{P10: 488 * time.Millisecond, P50: 1192 * time.Millisecond, P90: 1863 * time.Millisecond}
+	return m
+}
+
+// withSlowCalls makes a fifth of a service's requests slow, and gives the senders the matching usual latency.
+func withSlowCalls(m model) model {
+	m.slowCalls = 0.2
+	m.usual = failover.Percentiles{P10: usual, P50: usual, P90: 2328 * time.Millisecond}
+	return m
+}
+
+// withNewSenders takes the usual latency from the senders, as if they had started during the failover.
+func withNewSenders(m model) model {
+	m.usual = failover.Percentiles{}
+	return m
+}
 
 func TestARegionKeepsItsOwnClientsAndUsesItsSpareCapacity(t *testing.T) {
 	t.Parallel()
@@ -24,7 +46,11 @@ func TestARegionKeepsItsOwnClientsAndUsesItsSpareCapacity(t *testing.T) {
 		"only sticky sessions":         {own: 100, moved: 100, capacity: 140, senders: 8, ranks: []spill.Rank{spill.Session}},
 		"a slower region":              {own: 100, moved: 100, capacity: 140, delay: time.Second},
 		"long polls":                   {own: 100, moved: 100, capacity: 140, polls: 0.2, pollTime: 25 * time.Second},
-		"a slow service":               {own: 100, moved: 100, capacity: 140, delay: 5 * time.Second, usual: 6 * time.Second, patience: 15 * time.Second},
+		"a slow service":               {own: 100, moved: 100, capacity: 140, delay: 5 * time.Second, usual: evenly(6 * time.Second), patience: 15 * time.Second},
+		"an uneven service":            uneven(model{own: 100, moved: 100, capacity: 140, senders: 4}),
+		"a small uneven service":       uneven(model{own: 20, moved: 20, capacity: 28}),
+		"new senders":                  withNewSenders(uneven(model{own: 100, moved: 100, capacity: 140, senders: 4})),
+		"slow calls":                   withSlowCalls(model{own: 100, moved: 100, capacity: 140, senders: 4}),
 		"errors after a long queue":    {own: 100, moved: 100, capacity: 140, senders: 8, maxWait: 500 * time.Millisecond},
 		"errors after a short queue":   {own: 100, moved: 100, capacity: 140, maxWait: 150 * time.Millisecond},
 		"errors at ten times the load": {own: 100, moved: 1000, capacity: 140, maxWait: 150 * time.Millisecond},
@@ -50,15 +76,17 @@ func TestARegionWithAmpleCapacityGetsTheRequestsDespiteItsOwnFaults(t *testing.T
 		model
 		from time.Duration
 	}{
-		"no fault":                   {model{}, 0},
-		"it is slower":               {model{delay: 1200 * ms}, 0},
-		"it is unevenly slow":        {model{delay: 300 * ms, spread: 1600 * ms}, 15 * time.Second},
-		"it has a few errors":        {model{failures: 0.03}, 0},
-		"it fails a quarter":         {model{failures: 0.25}, time.Minute},
-		"it slows down":              {model{delay: 1200 * ms, faultFrom: 10 * time.Second}, time.Minute},
-		"it slows down unevenly":     {model{delay: 300 * ms, spread: 1600 * ms, faultFrom: 10 * time.Second}, time.Minute},
-		"it fails everything slowly": {model{failures: 1, roundTrip: 500 * ms}, 0},
-		"it fails everything":        {model{failures: 1}, 0},
+		"no fault":                    {model{}, 0},
+		"it is slower":                {model{delay: 1200 * ms}, 0},
+		"it is unevenly slow":         {model{delay: 300 * ms, spread: 1600 * ms}, 15 * time.Second},
+		"it is as uneven as usual":    {uneven(model{}), 0},
+		"it has the usual slow calls": {withSlowCalls(model{}), 0},
+		"it has a few errors":         {model{failures: 0.03}, 0},
+		"it fails a quarter":          {model{failures: 0.25}, time.Minute},
+		"it slows down":               {model{delay: 1200 * ms, faultFrom: 10 * time.Second}, time.Minute},
+		"it slows down unevenly":      {model{delay: 300 * ms, spread: 1600 * ms, faultFrom: 10 * time.Second}, time.Minute},
+		"it fails everything slowly":  {model{failures: 1, roundTrip: 500 * ms}, 0},
+		"it fails everything":         {model{failures: 1}, 0},
 	} {
 		tt.moved = 100
 		tt.capacity = 1000
@@ -66,6 +94,16 @@ func TestARegionWithAmpleCapacityGetsTheRequestsDespiteItsOwnFaults(t *testing.T
 			if refused := tt.run(seed, length).share(tt.from, length, isMoved, isRefused); refused > 0 {
 				t.Errorf("%s, seed %d: %.3f of the requests from %v are refused, want none", name, seed, refused, tt.from)
 			}
+		}
+	}
+}
+
+func TestANewSenderWithLittleTrafficLearnsWithinAMinuteThatAServiceIsUneven(t *testing.T) {
+	t.Parallel()
+	m := withNewSenders(uneven(model{moved: 10, capacity: 1000}))
+	for seed := range uint64(40) {
+		if refused := m.run(seed, length).share(time.Minute, length, isMoved, isRefused); refused > 0 {
+			t.Errorf("seed %d: %.3f of the requests are refused in the second minute, want none", seed, refused)
 		}
 	}
 }
@@ -119,7 +157,7 @@ func TestASlowFirstResponseDoesNotLengthenTheAllowedQueue(t *testing.T) {
 		for range 5 {
 			ticket, _ := l.Admit(now, spill.Normal)
 			now = now.Add(waited)
-			l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: usual})
+			l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: evenly(usual)})
 			waited = first + queue
 		}
 		if isOpen := l.IsOpen(now); isOpen != wantsOpen {
@@ -142,7 +180,7 @@ func overloaded(t *testing.T) (*spill.Limit, time.Time) {
 			t.Fatal("an open limit refuses a request")
 		}
 		now = now.Add(waited)
-		l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: usual})
+		l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: evenly(usual)})
 	}
 	return l, now
 }
@@ -191,7 +229,7 @@ func TestALimitOpensWhenItIsNoLongerNeeded(t *testing.T) {
 	for range 300 {
 		now = now.Add(100 * time.Millisecond)
 		if ticket, ok := l.Admit(now, spill.Normal); ok {
-			l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Usual: usual})
+			l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Usual: evenly(usual)})
 		}
 	}
 	if !l.IsOpen(now) || l.IsFull(now) {

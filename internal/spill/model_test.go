@@ -7,15 +7,23 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/spill"
 )
 
 const (
 	patience = 3 * time.Second        // after which a client gives up
 	usual    = 250 * time.Millisecond // the lowest usual latency that the gateway reports
+
+	slowCallTime = 2 * time.Second
 )
 
 var start = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// evenly returns the usual latency of a route whose requests all take the same time.
+func evenly(d time.Duration) failover.Percentiles {
+	return failover.Percentiles{P10: d, P50: d, P90: d}
+}
 
 // A model is a region with a queue, its own clients, and nodes that move requests there. Arrivals are random. Rates are
 // in requests per second.
@@ -29,7 +37,8 @@ type model struct {
 	maxWait   time.Duration // a request that would wait longer fails at once; zero means no bound
 	polls     float64       // the share of the moved requests that wait for pollTime, and need no capacity
 	pollTime  time.Duration
-	usual     time.Duration // of the other requests
+	usual     failover.Percentiles // of the other requests
+	slowCalls float64              // the share of the requests that take slowCallTime longer
 
 	// From the time faultFrom, the region has these faults, whatever its load.
 	faultFrom     time.Duration
@@ -131,10 +140,10 @@ func (r *modelRun) move(at time.Duration) record {
 	if !ok {
 		return record{at: at, isMoved: true, rank: rank, isRefused: true}
 	}
-	result := spill.Result{Rank: rank, Outcome: spill.Served, Waited: r.pollTime, Usual: r.pollTime}
+	result := spill.Result{Rank: rank, Outcome: spill.Served, Waited: r.pollTime, Usual: evenly(r.pollTime)}
 	if r.polls == 0 || r.random.Float64() >= r.polls {
 		result.Outcome, result.Waited = r.serve(at, r.roundTrip)
-		result.Usual = cmp.Or(r.usual, usual)
+		result.Usual = cmp.Or(r.usual, evenly(usual))
 	}
 	heap.Push(&r.pending, response{at: at + result.Waited, limit: limit, ticket: ticket, result: result})
 	return record{at: at, isMoved: true, rank: rank, outcome: result.Outcome}
@@ -149,6 +158,9 @@ func (r *modelRun) serve(at, roundTrip time.Duration) (outcome spill.Outcome, wa
 	}
 	r.freeAt = at + queue + seconds(1/r.capacity)
 	waited = r.freeAt - at + latency + roundTrip
+	if r.slowCalls > 0 && r.random.Float64() < r.slowCalls {
+		waited += slowCallTime
+	}
 	outcome = spill.Served
 	if at >= r.faultFrom && (r.faultUntil == 0 || at < r.faultUntil) {
 		waited += r.delay + seconds(r.random.Float64()*r.spread.Seconds())

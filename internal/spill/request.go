@@ -1,6 +1,10 @@
 package spill
 
-import "time"
+import (
+	"time"
+
+	"github.com/meshgw/meshgw/failover"
+)
 
 // Rank says which requests a Limit refuses first.
 type Rank uint8
@@ -33,14 +37,17 @@ const (
 type Result struct {
 	Rank    Rank
 	Outcome Outcome
-	Waited  time.Duration // for the response head
-	Usual   time.Duration // how long the requests of its route wait without a queue
+	Waited  time.Duration        // for the response head
+	Usual   failover.Percentiles // how long the requests of its route wait without a queue
 
 	held time.Duration // the part of Waited before the slot expired
 }
 
-// delay returns how much longer than usual the request has waited.
-func (r Result) delay() time.Duration { return max(0, r.Waited-r.Usual) }
+// delay returns how much longer the request has waited than the quick requests of its route usually do.
+func (r Result) delay() time.Duration { return max(0, r.Waited-r.Usual.P10) }
+
+// spread returns by how much the waits of the request's route usually differ.
+func (r Result) spread() time.Duration { return r.Usual.P90 - r.Usual.P10 }
 
 // showsQueue reports whether the request's wait says how long the queue is. A quick error has not been in the queue,
 // whereas a slow error may be a timeout behind the gateway.

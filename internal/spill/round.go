@@ -20,8 +20,12 @@ const (
 	floodRound  = 100 * time.Millisecond
 	floodFactor = 4
 
-	// keptDelays is how many of the latest results show the length of the queue.
-	keptDelays = 32
+	// slowResults is how many slow results show a queue once the limit has been cut.
+	slowResults = 12
+
+	// keptResults is how many of the latest results show the length of the queue. So many are hardly ever mostly slow
+	// by chance.
+	keptResults = 32
 )
 
 // A round collects the results between two adjustments of a limit.
@@ -29,41 +33,57 @@ type round struct {
 	tally
 	began      time.Time // when the first result arrived
 	hasRefused bool
-	hasLate    bool    // a result has had more than the allowed delay
+	hasLate    bool    // see baseline.isLate
 	errors     float64 // the failures other than unanswered requests
 
 	parts float64       // the sum of the parts of the results' ranks
 	held  time.Duration // the sum of the waits, each cut off at the allowed time
 
-	delays     [keptDelays]time.Duration // a ring, without quick errors
-	delayCount int
+	latest []Result // at most keptResults, without quick errors
 }
 
-// add counts a result. allowed is the delay up to which a request is not late.
+// add counts a result. allowed is how long such a request may wait.
 func (r *round) add(now time.Time, result Result, allowed time.Duration) {
 	if r.results == 0 {
 		r.began = now
 	}
 	r.count(result.Outcome)
 	r.parts += parts[result.Rank]
-	r.held += min(result.held, result.Usual+allowed)
+	r.held += min(result.held, allowed)
 	if result.Outcome == Failed {
 		r.errors++
 	}
 	if result.showsQueue() {
-		r.delays[r.delayCount%keptDelays] = result.delay()
-		r.delayCount++
+		r.latest = append(r.latest, result)
+		r.latest = r.latest[max(0, len(r.latest)-keptResults):]
 	}
 }
 
-// delay returns how much longer than usual three quarters of the latest requests have waited. A queue delays every
-// request, whereas slow calls and long polls are a minority.
+// mostly reports whether three quarters of the latest results meet a condition. A queue delays every request,
+// whereas slow calls and long polls are a minority.
+func (r *round) mostly(holds func(Result) bool) bool {
+	var count int
+	for _, result := range r.latest {
+		if holds(result) {
+			count++
+		}
+	}
+	return count > 0 && 4*count >= 3*len(r.latest)
+}
+
+// delay returns the delay that three quarters of the latest results reach.
 func (r *round) delay() time.Duration {
-	delays := r.delays
-	n := min(r.delayCount, keptDelays)
+	var delays [keptResults]time.Duration
+	for i, result := range r.latest {
+		delays[i] = result.delay()
+	}
+	n := len(r.latest)
 	slices.Sort(delays[:n])
 	return delays[n/4]
 }
+
+// answeredShare returns the share of the requests that got a response.
+func (r *round) answeredShare() float64 { return 1 - (r.failed-r.errors)/r.results }
 
 // isOutage reports whether every request got an error. Overload lets some requests succeed.
 func (r *round) isOutage() bool { return r.errors == r.results }
