@@ -166,8 +166,10 @@ func (c *control) isFailing(now time.Time) bool {
 
 // mayBeFailing reports whether it is too early to say that the failures have ended.
 func (c *control) mayBeFailing(now time.Time) bool {
-	lacksResults := c.trial.hasFailures() && c.recent.results < trialResults
-	return lacksResults || c.recent.share() > c.allowedFailures(now)
+	if c.trial.hasFailures() {
+		return !c.recent.isClearlyBelow(c.allowedFailures(now))
+	}
+	return c.recent.share() > c.allowedFailures(now)
 }
 
 // answerFailures cuts the slots, and adds the recent results to the trial.
@@ -183,8 +185,9 @@ func (c *control) judgeFailures(now time.Time) {
 	t.deep = t.deep.plus(c.round.tally)
 	switch {
 	case t.deep.results < trialResults:
-	case t.deep.share() <= c.allowedFailures(now):
+	case t.deep.isClearlyBelow(c.allowedFailures(now)):
 		c.endTrial(now)
+	case t.deep.share() <= c.allowedFailures(now): // this may be luck
 	case t.haveFailuresFallen() || c.isShedding(now):
 		t.before = tally{}
 		t.deep = tally{}

@@ -108,6 +108,21 @@ func TestANewSenderWithLittleTrafficLearnsWithinAMinuteThatAServiceIsUneven(t *t
 	}
 }
 
+func TestAFewLuckyResultsRarelyHideThatARegionFailsForItsOwnReasons(t *testing.T) {
+	t.Parallel()
+	const runs = 200
+	m := model{moved: 10, capacity: 100, failures: 0.25}
+	var throttled int
+	for seed := range uint64(runs) {
+		if m.run(seed, 90*time.Second).share(time.Minute, 90*time.Second, isMoved, isRefused) > 0.5 {
+			throttled++
+		}
+	}
+	if throttled > runs/12 {
+		t.Errorf("after a minute, most requests are still refused in %d of %d runs", throttled, runs)
+	}
+}
+
 func TestLongPollsDoNotKeepALimitLowAfterASlowMoment(t *testing.T) {
 	t.Parallel()
 	for name, m := range map[string]model{

@@ -115,5 +115,11 @@ func (t tally) halved() tally { return tally{t.results / 2, t.failed / 2} }
 // share returns the share of failures.
 func (t tally) share() float64 { return t.failed / max(1, t.results) }
 
+// isClearlyBelow reports whether the share of failures is at most allowed, and not just by luck. Few results need a
+// margin for that.
+func (t tally) isClearlyBelow(allowed float64) bool {
+	return t.results >= trialResults && t.share() <= allowed*min(1, t.results/clearResults)
+}
+
 // odds returns the failures for each success.
 func (t tally) odds() float64 { return t.failed / max(1, t.results-t.failed) }

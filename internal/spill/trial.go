@@ -12,6 +12,9 @@ const (
 	// trialResults is how many results show whether requests still fail.
 	trialResults = 20
 
+	// clearResults is how many results show it without a margin for luck.
+	clearResults = 50
+
 	// trialTime is long enough to tell a steady delay from a queue that drains slowly.
 	trialTime = 10 * time.Second
 
