@@ -23,7 +23,7 @@ func (s *Server) CheckLink(ctx context.Context, name, address string) error {
 // these checks.
 func (s *Server) CheckPartners() map[string]time.Duration {
 	all := map[string]time.Duration{}
-	for _, u := range s.table.Load().Upstreams {
+	for _, u := range s.regions.Awake(s.table.Load()) {
 		u.AddCheckPartners(all)
 	}
 	return all

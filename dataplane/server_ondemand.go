@@ -15,7 +15,7 @@ func (s *Server) AwaitWanted(ctx context.Context) []string {
 	case all := <-s.wanted:
 		return all
 	case <-s.regions.StartWanted():
-		return needingStart(time.Now(), s.table.Load())
+		return needingStart(time.Now(), s.regions.AwakeWithTrial(s.table.Load()))
 	case <-ctx.Done():
 		return nil
 	}
@@ -24,7 +24,8 @@ func (s *Server) AwaitWanted(ctx context.Context) []string {
 // lookAtOnDemand notes which on-demand upstreams are in use, probes the upstreams that are starting or restarting, and
 // reports the former to AwaitWanted.
 func (s *Server) lookAtOnDemand(now time.Time, table *live.Table) {
-	for _, u := range table.Maintained() {
+	awake := s.regions.AwakeWithTrial(table)
+	for _, u := range awake {
 		if u.OnDemand != nil {
 			u.LookAtUse(now)
 		}
@@ -32,7 +33,7 @@ func (s *Server) lookAtOnDemand(now time.Time, table *live.Table) {
 			s.regions.ProbeStart(now, u, s.draining.Load())
 		}
 	}
-	if wanted := needingStart(now, table); wanted != nil {
+	if wanted := needingStart(now, awake); wanted != nil {
 		select {
 		case s.wanted <- wanted:
 		default: // the next tick reports them
@@ -40,8 +41,8 @@ func (s *Server) lookAtOnDemand(now time.Time, table *live.Table) {
 	}
 }
 
-func needingStart(now time.Time, table *live.Table) (names []string) {
-	for _, u := range table.Maintained() {
+func needingStart(now time.Time, upstreams []*live.Upstream) (names []string) {
+	for _, u := range upstreams {
 		if u.OnDemand != nil && u.Shared.Gate.NeedsStart(now) {
 			names = append(names, u.Name)
 		}

@@ -156,8 +156,9 @@ type RegionShare struct {
 // RegionSplits returns the current split of each upstream.
 func (s *Server) RegionSplits() []RegionSplit {
 	var all []RegionSplit
+	now := time.Now()
 	for _, u := range s.table.Load().Upstreams {
-		plan := u.RegionPlan.Load()
+		plan := s.regions.CurrentPlan(now, u)
 		split := RegionSplit{Upstream: u.Name, Refused: plan.RejectedShare()}
 		for i, r := range plan.Regions {
 			split.Regions = append(split.Regions, RegionShare{
@@ -188,7 +189,7 @@ func (s *Server) Loads(rate, cpu float64) []failover.Load {
 
 // Checks reports whether the route table has health checks.
 func (s *Server) Checks() bool {
-	return slices.ContainsFunc(s.table.Load().Upstreams, func(u *live.Upstream) bool { return u.Check != nil })
+	return slices.ContainsFunc(s.regions.Awake(s.table.Load()), func(u *live.Upstream) bool { return u.Check != nil })
 }
 
 // Verdicts returns what this node reports on endpoints: the results of its health checks,
@@ -197,7 +198,7 @@ func (s *Server) Verdicts() []failover.Verdict { return s.AppendVerdicts(nil) }
 
 // AppendVerdicts appends the result of Verdicts to all.
 func (s *Server) AppendVerdicts(all []failover.Verdict) []failover.Verdict {
-	for u := range live.InSteps(s.table.Load().Upstreams) {
+	for u := range live.InSteps(s.regions.Awake(s.table.Load())) {
 		all = u.AppendVerdicts(all)
 	}
 	return all

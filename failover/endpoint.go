@@ -53,6 +53,7 @@ type Endpoint struct {
 	ejection ejection
 	pauses   pauses
 	recent   errorCounts // see errorOutliers
+	recentAt int64       // when recent was last updated
 
 	nextProbeAt       atomic.Int64  // next time that a request may be the probe, if gateBreaker is set
 	slowStartAt       atomic.Int64  // start of slow start, if gateSlow is set

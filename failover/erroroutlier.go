@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"time"
 )
 
 // A status 500 may be the fault of a request, of the service or of one endpoint. It counts against an endpoint only if
@@ -22,12 +23,15 @@ type errorCounts struct{ responses, errors float64 }
 
 func (c errorCounts) rate() float64 { return c.errors / c.responses }
 
-// addRecent adds the counts of an interval.
-func (e *Endpoint) addRecent(responses, errors uint64) {
+// addRecent adds the counts of an interval. The earlier counts also decay for the intervals that the caller has skipped.
+func (e *Endpoint) addRecent(now time.Time, responses, errors uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.recent.responses = errorDecay*e.recent.responses + float64(responses)
-	e.recent.errors = min(e.recent.responses, errorDecay*e.recent.errors+float64(errors))
+	intervals := max(1, (e.offset(now)-e.recentAt)/int64(OutlierInterval))
+	kept := math.Pow(errorDecay, float64(intervals))
+	e.recentAt = e.offset(now)
+	e.recent.responses = kept*e.recent.responses + float64(responses)
+	e.recent.errors = min(e.recent.responses, kept*e.recent.errors+float64(errors))
 }
 
 // errorOutliers compares each usable endpoint with the better half of the endpoints, so that several broken endpoints

@@ -95,7 +95,7 @@ func (b *Balancer) samples(now time.Time) []sample {
 		e := b.candidates[i].endpoint
 		c := e.reset()
 		failures := min(c.failures, c.answers)
-		e.addRecent(c.answers-failures, c.errors)
+		e.addRecent(now, c.answers-failures, c.errors)
 		breaker := e.Breaker()
 		breakerHasActed := !breaker.OpenedAt.IsZero() || now.Sub(breaker.ClosedAt) < OutlierInterval
 		if e.updateEjection(now) || c.answers < minOutlierResponses || breakerHasActed {

@@ -77,6 +77,18 @@ func (e *Endpoint) IsHealthDue(now time.Time) bool {
 	return h.assigned && !h.checking && h.check.Due(now)
 }
 
+// IsSettled reports whether the endpoint has no requests and no fault, and nothing is left to probe or to log.
+func (e *Endpoint) IsSettled() bool {
+	h := e.health
+	isBusy := e.State.Inflight() > 0 || e.State.Queued.Load() > 0 || h.probing.Load()
+	if isBusy || !e.State.Usable() || e.CannotConnect() {
+		return false
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.loggedLast == failover.Closed && h.connectivity.logged == "" && !h.connectivity.retrying
+}
+
 // UpdateHealth applies what the nodes of the region report on the endpoint, and starts a
 // health check if one is due and this node has to do it. view has the reports; revision
 // changes with them.

@@ -19,6 +19,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 	x.Trace.Span = 0
 	x.Scratch.Tried = append(x.Scratch.Tried, e.State)
 	u := x.Target.Upstream
+	fw.Regions.Wake(u)                                         // the request may have waited for a long time
 	foreign := x.Forwarded != nil && len(x.Scratch.Tried) == 1 // count would be 1 again at another address of the name
 	if foreign {
 		u.Shared.Traffic.ForwardedIn.Add(1)

@@ -79,6 +79,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	if x.Body != nil && !reserveForUpload(x) {
 		return x.Result.Reject(exchange.OutOfMemory())
 	}
+	fw.Regions.Wake(u)
 	fw.chooseSticky(x)
 	x.Attempt.Timeout = x.ResponseTimeout()
 	if x.Forwarded == nil {

@@ -59,6 +59,7 @@ func (fw *Forwarder) copyFor(u *live.Upstream, x *exchange.Exchange) {
 		fw.Metrics.Mirrored.WithLabelValues(u.Name, "dropped").Inc()
 		return
 	}
+	fw.Regions.Wake(u)
 	now := time.Now()
 	e := fw.pickForCopy(u, now)
 	if e == nil {

@@ -37,13 +37,16 @@ func InSteps(all []*Upstream) iter.Seq[*Upstream] {
 func (p *Planner) CheckTable(now time.Time, t *Table, detectOutliers bool) {
 	var due []*Upstream
 	revision := p.revision()
-	for _, u := range t.Maintained() {
+	p.wakeForNews(t, revision)
+	for _, u := range p.AwakeWithTrial(t) {
+		u.noteUse(now)
 		if detectOutliers || !u.canWait(now, revision) {
 			due = append(due, u)
 		}
 	}
 	for u := range InSteps(due) {
 		p.checkEndpoints(now, u, detectOutliers)
+		p.restIfPossible(now, u)
 	}
 	for _, a := range t.allAuthServices() {
 		a.closeStaleConns()
@@ -51,7 +54,7 @@ func (p *Planner) CheckTable(now time.Time, t *Table, detectOutliers bool) {
 }
 
 // canWait reports whether nothing can be learnt about u before its next plan: it has no requests, and nothing has to be
-// checked or probed. Of thousands of upstreams that is true for most.
+// checked or probed.
 func (u *Upstream) canWait(now time.Time, revision uint64) bool {
 	plan := u.RegionPlan.Load()
 	switch {

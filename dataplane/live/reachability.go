@@ -43,8 +43,10 @@ func (p *Planner) Close() {
 	p.pools.keepOnly(time.Now(), nil)
 }
 
-// revision returns a number that changes when the mesh or the reachability of a remote gateway changes.
-func (p *Planner) revision() uint64 { return p.Mesh.Load().Words + p.links.Revision() }
+// revision returns a number that changes when the mesh, a drain or the reachability of a remote gateway changes.
+func (p *Planner) revision() uint64 {
+	return p.Mesh.Load().Words + p.links.Revision() + p.drains.Load()
+}
 
 // dialLink connects to the link listener of a remote gateway.
 func (p *Planner) dialLink(ctx context.Context, g reach.Gateway, protocol routetable.Protocol) (net.Conn, error) {

@@ -23,7 +23,7 @@ import (
 // is rejected.
 //
 // Each upstream has a RegionPlan with these shares. It is checked every 100 ms while in use, and replaced
-// at least once a second; at each check while this region is not fully healthy or does not
+// at least once a second unless the upstream rests; at each check while this region is not fully healthy or does not
 // serve everything. For each request, a region is drawn by the shares, and a balancer picks
 // an endpoint there. Requests that leave their usual region also have to pass a gate: see package spill.
 type Planner struct {
@@ -38,6 +38,8 @@ type Planner struct {
 	links     *reach.Monitor
 	pools     linkPools
 	isDrained atomic.Pointer[func(region, upstream string) bool] // see AvoidRegions
+	drains    atomic.Uint64                                      // counts the calls of AvoidRegions
+	sleepers  sleepers
 }
 
 // NewPlanner returns the planner of a node that knows no other.
@@ -75,6 +77,7 @@ type RegionPlan struct {
 	Split         failover.RegionSplit
 	rejectShares  failover.Mix // share of each priority to reject, because no region has capacity
 	gateRejected  float64      // the share of the requests that the gates have lately rejected
+	limitsMoves   bool         // the gates are not all open, or requests are still returning
 	affinity      *keyAffinity // nil if the shares alone decide
 	MaxConcurrent int          // requests at the endpoints that this region would use, or at one if it has none
 }

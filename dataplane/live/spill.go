@@ -27,6 +27,7 @@ func (p *Planner) setGates(u *Upstream, plan *RegionPlan, mesh *Mesh, regions []
 		Requests:       u.Shared.Traffic.clientRequests(),
 	})
 	plan.gateRejected = rejected
+	plan.limitsMoves = !u.Shared.moves.IsSettled(plan.MadeAt)
 	for i, gate := range gates {
 		plan.Regions[i].Gate = gate
 		if gate.BecameFull {

@@ -36,6 +36,7 @@ type Table struct {
 	region  string        // this node's region
 	stored  StoredTenants // may be nil
 	former  atomic.Pointer[formerUpstreams]
+	awake   atomic.Pointer[awakeList] // see Planner.Awake
 	retired chan struct{}
 }
 

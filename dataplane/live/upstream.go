@@ -44,6 +44,7 @@ type UpstreamState struct {
 	Traffic        Traffic
 	ReuseFailures  upstream.ReuseFailures
 	latencies      routeLatencies
+	activity       activity
 	Gate           *Gate // where requests wait for a start on demand or for a restart
 
 	// Deprecated: Pages is no longer used.

@@ -81,7 +81,8 @@ type Proxy interface {
 	IsSubrequest(x *exchange.Exchange) bool
 	// Draining reports whether the node is asking its clients to use other nodes.
 	Draining() bool
-	// AvoidRegions makes every region for which isDrained returns true the last resort of an upstream.
+	// AvoidRegions makes every region for which isDrained returns true the last resort of an upstream. Call it
+	// again after a result has changed.
 	AvoidRegions(isDrained func(region, upstream string) bool)
 	// MemoryBudget returns the size of the node's memory budget in bytes, or 0 if it has no limit.
 	MemoryBudget() int64

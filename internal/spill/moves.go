@@ -67,6 +67,17 @@ func (m *Moves) IsFull(now time.Time, name string) bool {
 	return r != nil && r.limit.IsFull(now)
 }
 
+// IsSettled reports whether Update needs no further call until the next request: all limits are open, and no requests
+// are returning to the home region.
+func (m *Moves) IsSettled(now time.Time) bool {
+	for _, r := range m.regions {
+		if !r.limit.IsOpen(now) || r.limit.IsFull(now) {
+			return false
+		}
+	}
+	return !m.isReturning
+}
+
 // Update returns a gate for each of s.Regions, and the share of the node's requests that the gates have lately
 // rejected. While there are requests, it has to be called at least once a second.
 func (m *Moves) Update(now time.Time, s Situation) (gates []Gate, rejected float64) {

@@ -6,6 +6,7 @@
 package regiondrain
 
 import (
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -35,9 +36,12 @@ type Upstream struct {
 func New(node *filter.Host, topology Topology) filter.Feature {
 	s := newStore(node.Now)
 	a := &adminAPI{node: node, store: s, topology: topology}
+	connect := sync.OnceFunc(func() {
+		s.watch(func() { node.Proxy.AvoidRegions(s.isDrained) })
+	})
 	return filter.Feature{
 		Name:     name,
-		Prepare:  func(_, _ *routetable.Table) { node.Proxy.AvoidRegions(s.isDrained) },
+		Prepare:  func(_, _ *routetable.Table) { connect() },
 		States:   []states.Row{s.row()},
 		Services: map[string]filter.Service{confirmService: s.confirm},
 		Calls:    a.calls(),

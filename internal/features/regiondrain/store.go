@@ -40,8 +40,9 @@ type store struct {
 	saved  *saved.Map
 	values *owned.Map
 
-	mu    sync.Mutex // held while the index is replaced
-	index atomic.Pointer[index]
+	mu      sync.Mutex // held while the index is replaced
+	index   atomic.Pointer[index]
+	changed func() // is called under mu after the index was replaced; may be nil
 }
 
 func newStore(now func() time.Time) *store {
@@ -76,7 +77,18 @@ func (s *store) merge(data []byte) error {
 		next[api.RegionScope{Region: region, Upstream: upstream}] = r
 	}
 	s.index.Store(&next)
+	if s.changed != nil {
+		s.changed()
+	}
 	return err
+}
+
+// watch calls changed now, and after each change of the drains.
+func (s *store) watch(changed func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.changed = changed
+	changed()
 }
 
 // find returns the drain with exactly this scope.
