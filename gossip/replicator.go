@@ -72,6 +72,11 @@ type replica struct {
 	synced      chan struct{} // closed after the first comparison with a peer's replica
 	syncOnce    sync.Once
 	mismatch    mismatch
+	repairBytes atomic.Uint64 // see Stats.RepairBytes
+
+	// sending keeps a gossip round from taking the changes of a push in progress. They would only be queued, and a busy
+	// queue drops them.
+	sending sync.Mutex
 
 	longExchange chan struct{} // has an element while an exchange of several parts is running
 	fetchedParts atomic.Int32  // the parts that unfinished calls of pullFrom have merged
@@ -145,7 +150,9 @@ func (rep *replicator) mergeLoop(ctx context.Context, r *replica) {
 			}
 		}
 		if r.pushPending.Load() {
+			r.sending.Lock()
 			rep.sendChanges(r)
+			r.sending.Unlock()
 		}
 	}
 }
@@ -201,10 +208,13 @@ const maxChangesSize = 1250
 
 // sendChanges sends the unsent changes of r. If a push is pending, some peers get them
 // directly. All changes also go into the broadcast queue, which memberlist's gossip rounds
-// send to the rest.
+// send to the rest. The caller holds r.sending.
 func (rep *replicator) sendChanges(r *replica) {
 	fanout, forward := rep.fanout(r)
 	for {
+		if fanout == 0 && r.pushPending.Load() {
+			fanout, forward = rep.fanout(r)
+		}
 		data, oversized := r.state.Changes(maxChangesSize)
 		if oversized { // the change does not fit: announce the new hash, and peers fetch it
 			announcement := wire.Message{Forward: forward, Sender: rep.Addr(), Hashes: []wire.StateHash{r.hash()}}
@@ -285,7 +295,10 @@ func (rep *replicator) tryEnqueue(queue chan *wire.Message, msg wire.Message) {
 func (rep *replicator) nextBroadcasts(overhead, limit int) (all [][]byte) {
 	var waiting []*broadcastQueue
 	for _, r := range rep.replicas {
-		rep.sendChanges(r)
+		if r.sending.TryLock() {
+			rep.sendChanges(r)
+			r.sending.Unlock()
+		}
 		if r.broadcasts.NumQueued() > 0 {
 			waiting = append(waiting, &r.broadcasts)
 		}

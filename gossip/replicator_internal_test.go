@@ -96,6 +96,26 @@ func TestAPushedChangeReachesTheOtherReplica(t *testing.T) {
 	})
 }
 
+func TestAGossipRoundTakesNoChangesFromAPushInProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		states, reps := pairOfReplicators(t, new(atomic.Bool))
+		send := reps[0].send
+		reps[0].send = func(peer memberlist.Address, msg []byte) {
+			reps[0].nextBroadcasts(0, 1400) // its packet is lost
+			send(peer, msg)
+		}
+		keys := []string{"a", "b", "c"}
+		for _, key := range keys {
+			states[0].Put(key, 0, make([]byte, 1000))
+		}
+		reps[0].push("s")
+		synctest.Wait()
+		if got, _ := states[1].Size(); got != len(keys) {
+			t.Errorf("%d of %d changes were pushed", got, len(keys))
+		}
+	})
+}
+
 func TestAntiEntropyRepairsBothReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lost atomic.Bool
@@ -111,6 +131,9 @@ func TestAntiEntropyRepairsBothReplicas(t *testing.T) {
 		}
 		lost.Store(false)
 		time.Sleep(10 * time.Second)
+		if sent := reps[1].replicas["s"].repairBytes.Load(); sent < 10_000 || sent > 21_000 {
+			t.Errorf("%d bytes of repairs are counted for an entry of 10,000 bytes", sent)
+		}
 		for i, state := range states {
 			_, a := state.Get("a")
 			_, b := state.Get("b")

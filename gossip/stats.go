@@ -48,6 +48,9 @@ type Stats struct {
 	Undecryptable                 uint64 // packets encrypted with an unknown key
 	DatagramsUnsent               uint64 // the member was not alive, or the datagram too long
 	Refused                       map[Refusal]uint64
+
+	// RepairBytes has, by state, the size of the digests and entries that were sent over streams, before compression.
+	RepairBytes map[string]uint64
 }
 
 // Stats returns the counters.
@@ -69,6 +72,10 @@ func (m *Mesh) Stats() Stats {
 		Undecryptable:   s.undecryptable.Load(),
 		DatagramsUnsent: s.datagramsUnsent.Load(),
 		Refused:         map[Refusal]uint64{},
+		RepairBytes:     map[string]uint64{},
+	}
+	for name, r := range m.replicator.replicas {
+		out.RepairBytes[name] = r.repairBytes.Load()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

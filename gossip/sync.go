@@ -122,6 +122,7 @@ func (rep *replicator) syncWith(ctx context.Context, r *replica, addr string) er
 		}
 		delta, err := r.state.Delta(digest)
 		if err == nil && delta != nil {
+			r.repairBytes.Add(uint64(len(delta)))
 			_, err = s.Call(deliverService, wire.Sync{State: r.name, Delta: delta}.Encode())
 		}
 		now := [...]uint64{xxhash.Sum64(r.state.Digest()), xxhash.Sum64(digest)}
@@ -195,7 +196,9 @@ var errManyParts = errors.New("the replicas do not become equal")
 // pull merges the changes that r lacks from the peer's replica, or a part of them, and returns
 // the peer's digest.
 func (rep *replicator) pull(s *stream.Stream, r *replica) (digest []byte, part bool, err error) {
-	answer, err := s.Call(syncService, wire.Sync{State: r.name, Digest: r.state.Digest()}.Encode())
+	request := wire.Sync{State: r.name, Digest: r.state.Digest()}.Encode()
+	r.repairBytes.Add(uint64(len(request)))
+	answer, err := s.Call(syncService, request)
 	if err != nil {
 		return nil, false, err
 	}
@@ -229,7 +232,9 @@ func (rep *replicator) serveSync(request []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return wire.Sync{Digest: r.state.Digest(), Delta: delta}.Encode(), nil
+	answer := wire.Sync{Digest: r.state.Digest(), Delta: delta}.Encode()
+	r.repairBytes.Add(uint64(len(answer)))
+	return answer, nil
 }
 
 var errCatchingUp = errors.New("this node is still fetching the state")

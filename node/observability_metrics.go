@@ -83,6 +83,11 @@ func descriptions() map[string]*prometheus.Desc {
 	)
 	add("cpu_usage_ratio", "Share of the available CPU that this process uses.")
 	add("gossip_bytes_total", "Gossip traffic in bytes.", "direction", "kind")
+	add(
+		"gossip_repair_bytes_total",
+		"Bytes that this node has sent to compare and repair replicated data, before compression.",
+		"state",
+	)
 	add("gossip_packets_total", "Number of gossip packets.", "direction")
 	add("gossip_dropped_total", "Gossip messages dropped because a queue was full; anti-entropy repairs the data.")
 	add(
@@ -318,6 +323,9 @@ func (n collector) collectGossip(set setter) {
 	set("gossip_bytes_total", float64(s.PacketBytesOut), "out", "packet")
 	set("gossip_bytes_total", float64(s.StreamBytesIn), "in", "stream")
 	set("gossip_bytes_total", float64(s.StreamBytesOut), "out", "stream")
+	for state, bytes := range s.RepairBytes {
+		set("gossip_repair_bytes_total", float64(bytes), state)
+	}
 	set("gossip_packets_total", float64(s.PacketsIn), "in")
 	set("gossip_packets_total", float64(s.PacketsOut), "out")
 	set("gossip_dropped_total", float64(s.Dropped))

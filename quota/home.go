@@ -21,7 +21,7 @@ type homes struct {
 	// most is the highest number of keys since byKey was last rebuilt.
 	most       int
 	records    records
-	unrecorded map[Key]struct{} // keys of long quotas that were charged since NewRecords was last called
+	unrecorded map[Key]struct{} // keys of long quotas that were charged since their last record
 	// dueRecords are the keys in unrecorded whose records are sent early.
 	dueRecords    map[Key]struct{}
 	resets        map[Key]Record

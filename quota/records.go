@@ -92,7 +92,44 @@ func (e *Engine) NewRecords(now time.Duration, wallTime time.Time, dst []Record)
 	e.compactRecords(now-e.epoch, wallTime)
 	keys := e.homes.unrecorded
 	e.homes.unrecorded = make(map[Key]struct{})
+	e.homes.dueRecords = make(map[Key]struct{})
 	return e.appendRecords(now-e.epoch, wallTime, keys, dst)
+}
+
+// NewRecordsInTurn is like NewRecords, but divides the keys into equal parts, and returns only the records of one part.
+// Calls with consecutive turns, as many as there are parts, cover all keys.
+func (e *Engine) NewRecordsInTurn(now time.Duration, wallTime time.Time, turn, parts uint64, dst []Record) []Record {
+	e.loopMu.Lock()
+	defer e.loopMu.Unlock()
+	e.compactRecords(now-e.epoch, wallTime)
+	if len(e.homes.unrecorded) == 0 {
+		e.homes.unrecorded = make(map[Key]struct{}) // it may have been large
+	}
+	keys := make(map[Key]struct{})
+	steps := 0
+	for k := range e.homes.unrecorded {
+		e.letOthersIn(&steps)
+		if uint64(k)%parts == turn%parts {
+			keys[k] = struct{}{}
+			delete(e.homes.dueRecords, k)
+		}
+	}
+	return e.appendRecords(now-e.epoch, wallTime, keys, dst)
+}
+
+// PendingRecords appends to dst the records that NewRecords would write now, but leaves them for a later call to write.
+// It is for a caller that saves all use, although it sends the records in turns.
+func (e *Engine) PendingRecords(now time.Duration, wallTime time.Time, dst []Record) []Record {
+	e.loopMu.Lock()
+	defer e.loopMu.Unlock()
+	steps := 0
+	for k := range e.homes.unrecorded {
+		e.letOthersIn(&steps)
+		if r, ok := e.homes.currentRecord(now-e.epoch, wallTime, k); ok {
+			dst = append(dst, r)
+		}
+	}
+	return dst
 }
 
 // DueRecords is like NewRecords, but returns only the records of the keys that have used another tenth of their burst.
@@ -100,14 +137,15 @@ func (e *Engine) NewRecords(now time.Duration, wallTime time.Time, dst []Record)
 func (e *Engine) DueRecords(now time.Duration, wallTime time.Time, dst []Record) []Record {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
-	return e.appendRecords(now-e.epoch, wallTime, e.homes.dueRecords, dst)
+	keys := e.homes.dueRecords
+	e.homes.dueRecords = make(map[Key]struct{})
+	return e.appendRecords(now-e.epoch, wallTime, keys, dst)
 }
 
-// appendRecords writes the records of keys, which must include all due records.
+// appendRecords writes the records of keys.
 func (e *Engine) appendRecords(now time.Duration, wallTime time.Time, keys map[Key]struct{}, dst []Record) []Record {
 	e.homes.prepareForRecords(now)
 	e.homes.wallClock = wallClock{now, wallTime}
-	e.homes.dueRecords = make(map[Key]struct{})
 	steps := 0
 	for k := range keys {
 		e.letOthersIn(&steps)
@@ -218,8 +256,20 @@ func (hs *homes) recordSum(now time.Duration, k Key) {
 	}
 }
 
-// newRecord returns the record of k; false if it is outdated or its pool is gone.
+// newRecord writes the record of k and returns it; false if it is outdated or its pool is gone.
 func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Record, ok bool) {
+	if r, ok = hs.currentRecord(now, wallTime, k); !ok {
+		return r, false
+	}
+	old, added := hs.records.merge(r)
+	if !added {
+		return old, old.Charged == r.Charged // giveUp or deletePool has written it
+	}
+	return r, true
+}
+
+// currentRecord returns what the record of k would be now; false if k needs none.
+func (hs *homes) currentRecord(now time.Duration, wallTime time.Time, k Key) (r Record, ok bool) {
 	pool := hs.byKey[k]
 	if pool == nil {
 		r = hs.ownRecord(k)
@@ -242,10 +292,6 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 	}
 	if hs.predatesReset(&r) { // it was written in the second of the reset, or this node's clock is behind
 		r.At = hs.resets[k].At.Add(time.Second)
-	}
-	old, added := hs.records.merge(r)
-	if !added {
-		return old, old.Charged == r.Charged // giveUp has written it
 	}
 	return r, true
 }

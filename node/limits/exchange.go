@@ -19,6 +19,9 @@ func (s *State) IsCostlyToRepair() bool {
 
 // Changes implements gossip.State.
 func (s *State) Changes(limit int) (data []byte, oversized bool) {
+	if s.isAdding.Load() {
+		return nil, false // a gossip round must leave the batch to the push that follows
+	}
 	if s.SkipChanges(maxPushed) {
 		return nil, true
 	}

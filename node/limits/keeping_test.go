@@ -186,6 +186,9 @@ func TestATenthOfAQuotaIsSentEarlyInAtMostTwoPushesASecond(t *testing.T) {
 		net, l := &network{}, daily()
 		a := net.add(t, "a", openTestDir(t))
 		defer net.start(l)()
+		// The key's own turn would add a record, so the requests begin just after it.
+		turn := time.Duration(uint64(a.Key(l, nil))%recordsTurns) * (recordsInterval / recordsTurns)
+		time.Sleep(recordsInterval - settledAfter + turn + time.Millisecond)
 		var taken []int64 // by each record that was sent
 		for range 100 {
 			a.offer(l)

@@ -38,6 +38,7 @@ type node struct {
 	gone    bool
 	side    int       // of a partition
 	noticed time.Time // when the others mark it as failed, if it is gone
+	push    func()    // replaces Push; may be nil
 }
 
 func (n *node) Members() (all []Member) {
@@ -105,6 +106,10 @@ func (n *node) MayCreateSecret(waited time.Duration) bool {
 
 // Push replaces gossip: it merges the whole state into those of all other nodes.
 func (n *node) Push() {
+	if n.push != nil {
+		n.push()
+		return
+	}
 	whole, err := n.state.Delta(nil)
 	if err != nil {
 		panic(err)

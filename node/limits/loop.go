@@ -12,7 +12,8 @@ import (
 
 const (
 	membersInterval = 250 * time.Millisecond // between two looks at the members' round trips and incarnations
-	recordsInterval = 10 * time.Second       // between two times that usage of long quotas is sent and saved
+	recordsInterval = 10 * time.Second       // between two times that a key's usage of a long quota is sent and saved
+	recordsTurns    = 10                     // the keys are sent in so many parts, so that a batch stays below maxPushed
 	earlyRecordsGap = 500 * time.Millisecond // the least time between two pushes of early records
 	pausedAfter     = 500 * time.Millisecond // a poll that is this late shows that the process was paused
 	leaveTimeout    = 100 * time.Millisecond // for giving the leases back
@@ -25,7 +26,8 @@ func (l *Limiter) Run(ctx context.Context) {
 	defer l.state.file.SaveOrRetry()
 	defer l.state.hasStopped.Store(true)
 	// The records are published after the leases were given back, so that unused tokens are not counted.
-	defer l.publishRecords()
+	defer l.saveRecords()
+	defer l.sendRecords()
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	loopCtx, stop := context.WithCancel(ctx)
@@ -152,8 +154,9 @@ func (l *Limiter) leave(out *quota.Output) {
 // recordsLoop exchanges the usage of long quotas with the other nodes until ctx ends. There can be
 // so much that it takes longer than a request may wait, so it runs by itself.
 func (l *Limiter) recordsLoop(ctx context.Context) {
-	tick := time.NewTicker(recordsInterval)
+	tick := time.NewTicker(recordsInterval / recordsTurns)
 	defer tick.Stop()
+	var turn uint64
 	first := l.engine.NewRecords(l.now(), l.state.now(), nil) // handovers need the wall clock from the start
 	l.state.AddRecords(l.sendHints(first))
 	due := l.recordsDue // nil until gap fires
@@ -175,7 +178,11 @@ func (l *Limiter) recordsLoop(ctx context.Context) {
 			// The new home of a key asks for its use only during the first seconds, and then goes by the records.
 			l.sendRecords()
 		case <-tick.C:
-			l.publishRecords()
+			turn++
+			l.send(l.engine.NewRecordsInTurn(l.now(), l.state.now(), turn, recordsTurns, nil))
+			if turn%recordsTurns == 0 {
+				l.saveRecords()
+			}
 		}
 	}
 }
@@ -195,10 +202,8 @@ func (l *Limiter) mergeRecords() {
 	}
 }
 
-// publishRecords sends the usage that this node charged to the others, forgets what has ended, and
-// saves the rest.
-func (l *Limiter) publishRecords() {
-	l.sendRecords()
+// saveRecords forgets the usage that has ended, and saves the rest, including what has not been sent yet.
+func (l *Limiter) saveRecords() {
 	for _, r := range l.state.Sweep() {
 		l.engine.ForgetRecord(r)
 		if r.IsReset() {
@@ -208,6 +213,7 @@ func (l *Limiter) publishRecords() {
 	}
 	// Rounding can make a burst of exactly one minute a long quota. Its records are dropped, so that none pile up.
 	l.regional.NewRecords(l.now(), l.state.now(), nil)
+	l.state.setUnsent(l.engine.PendingRecords(l.now(), l.state.now(), nil))
 	l.state.file.Touch()
 	l.state.local.file.Touch()
 }

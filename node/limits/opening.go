@@ -291,7 +291,7 @@ func (s *State) addLedgerRecords() {
 // fileSnapshot returns the content of the State's file. The last file of a process also has the counts of the ledger,
 // in case the next process is of an older release.
 func (s *State) fileSnapshot() []byte {
-	data := s.Snapshot()
+	data := append(s.Snapshot(), *s.unsent.Load()...)
 	if s.hasStopped.Load() {
 		s.eachLedgerRecord(func(r *quota.Record) {
 			data = crdt.Entry{Key: recordKey(r), Version: 1, Value: r.Append(nil)}.Append(data)
@@ -303,6 +303,9 @@ func (s *State) fileSnapshot() []byte {
 // fileDigest returns nil if the file has to be written although the State has not changed.
 func (s *State) fileDigest() []byte {
 	if s.hasStopped.Load() && len(s.books.Months()) > 0 {
+		return nil
+	}
+	if len(*s.unsent.Load()) > 0 {
 		return nil
 	}
 	return s.Digest()

@@ -34,8 +34,11 @@ type State struct {
 	books   *books.Books
 	log     zerolog.Logger
 
+	unsent atomic.Pointer[[]byte] // see setUnsent; never nil
+
 	secretUsed atomic.Bool // the node has had routes, so clients may depend on its secret
 	hasStopped atomic.Bool // see fileSnapshot
+	isAdding   atomic.Bool // AddRecords is running
 
 	savedSecret atomic.Pointer[quota.Secret] // the last secret that saveSecret has written; nil before that
 
@@ -83,6 +86,7 @@ func newState(now func() time.Time) *State {
 		Digest:   s.fileDigest,
 	})
 	s.quotas.Store(&map[uint64]*quota.Limit{})
+	s.unsent.Store(new([]byte))
 	own := new(quota.Secret)
 	_, _ = rand.Read(own[:]) // never fails, see crypto/rand
 	s.secret.Store(own)
@@ -212,11 +216,27 @@ func (s *State) eachRecord(do func(*quota.Record)) {
 
 // AddRecords stores records of this node.
 func (s *State) AddRecords(records []quota.Record) {
+	s.isAdding.Store(true)
+	defer s.isAdding.Store(false)
 	for i := range records {
 		if r := &records[i]; s.showsUse(r) || s.replacesUse(r) {
 			s.Put(recordKey(r), 0, r.Append(nil))
 		}
 	}
+}
+
+// setUnsent sets the records of this node that are saved with the State, but wait for their turn to be added to it.
+func (s *State) setUnsent(records []quota.Record) {
+	var data []byte
+	for i := range records {
+		r := &records[i]
+		isHint := r.Monthly && !s.books.NeedsRecords()
+		if !isHint && (s.showsUse(r) || s.replacesUse(r)) {
+			key := recordKey(r)
+			data = crdt.Entry{Key: key, Version: s.Version(key) + 1, Value: r.Append(nil)}.Append(data)
+		}
+	}
+	s.unsent.Store(&data)
 }
 
 // showsUse reports whether r is a reset, or has tokens that have not refilled. Most records of modest clients have
