@@ -19,16 +19,18 @@ import (
 
 const maxBufferedBody = 16 << 10 // bodies up to this size are read before the request is sent, so that it can be retried
 
-// downstreamH1 is the Downstream of HTTP/1.1. The loop over requests is our own; fasthttp parses
-// heads. A connection holds a downstreamH1 only while there is input to read; in between it is in a
+// downstreamH1 is the Downstream of HTTP/1.1. The loop over requests is our own; fasthttp reads the
+// unusual heads. A connection holds a downstreamH1 only while there is input to read; in between it is in a
 // pool.
 type downstreamH1 struct {
 	server     *Server
 	conn       *servedConn
 	in         *bufio.Reader // reads from conn; see takeBuffer
 	noInput    bufio.Reader  // stands in for a buffer that was given back, and is always empty
-	header     fasthttp.RequestHeader
-	chunks     chunkReader // decodes a chunked body
+	head       requestHead
+	headCopy   []byte                 // storage for head if readUsualHead has read it
+	header     fasthttp.RequestHeader // storage for head if readAnyHead has read it
+	chunks     chunkReader            // decodes a chunked body
 	pace       bodyPace
 	closeAfter bool // close the connection after this exchange
 	headRead   bool // the head was read, but not served yet: see serveParsed
@@ -95,8 +97,8 @@ func (f *downstreamH1) readHead() bool { return f.parseHead(f.checkLineEnds()) }
 func (f *downstreamH1) parseHead(err error) bool {
 	f.reset()
 	f.conn.beginHead()
-	if err == nil {
-		err = f.header.Read(f.in)
+	if err == nil && !f.readUsualHead() {
+		err = f.readAnyHead()
 	}
 	if err != nil {
 		f.headFailed(err)
@@ -149,7 +151,7 @@ func (f *downstreamH1) serveParsed() {
 func (f *downstreamH1) handle() {
 	s := f.server
 	x := &f.x
-	s.chargeHead(x, len(f.header.RequestURI())+len(f.header.RawHeaders()))
+	s.chargeHead(x, len(f.head.target)+len(f.head.fieldLines))
 	if x.Body == nil && f.in.Buffered() == 0 {
 		s.headBuffers.Put(f.in)
 		f.in = &f.noInput

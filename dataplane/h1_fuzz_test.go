@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"reflect"
 	"regexp"
 	"slices"
 	"testing"
@@ -62,6 +63,46 @@ func FuzzHTTP1Requests(f *testing.F) {
 	})
 }
 
+// A head gets the same result whether it arrives whole or in pieces, although different code reads it.
+func FuzzUsualHeadsAreReadAsByFasthttp(f *testing.F) {
+	lines := []string{"GET / HTTP/1.1", "POST /a?b HTTP/1.1", "get /%zz HTTP/1.1", "GET /a b HTTP/1.1", "GET / HTTP/1.0", "G(T / HTTP/1.1"}
+	fields := []string{
+		"", "Host: a\r\n", "Host:\r\n", "Connection: Close\r\n", "Connection: keep-alive\r\n", "Connection: te, close\r\n",
+		"Content-Length: 5\r\n", "content-length: +5\r\n", "Transfer-Encoding: chunked\r\n", "Trailer: host\r\n",
+		"Content_Length: x\r\n", "X: \xff\t\r\n", " folded\r\n", "X: a\n",
+	}
+	for _, line := range lines {
+		f.Add([]byte(line + "\r\nHost: a\r\n\r\n"))
+	}
+	for _, first := range fields {
+		for _, second := range fields {
+			f.Add([]byte("PUT /a HTTP/1.1\r\nHost: a\r\n" + first + second + "\r\nhello"))
+		}
+		f.Add([]byte("GET / HTTP/1.1\r\n" + first + "\r\n"))
+	}
+	s := New(Config{Node: "n"}, zerolog.Nop(), prometheus.NewRegistry())
+	usual, general := newDownstreamH1(s), newDownstreamH1(s)
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		for _, front := range []*downstreamH1{usual, general} {
+			front.reset()
+			front.in.Reset(bytes.NewReader(raw))
+			_, _ = front.in.Peek(1)
+		}
+		if before := usual.in.Buffered(); !usual.readUsualHead() {
+			if usual.in.Buffered() != before || usual.x.Fields != nil {
+				t.Fatalf("%q is left to fasthttp, but was partly read", raw)
+			}
+			return
+		}
+		if err := general.readAnyHead(); err != nil {
+			t.Fatalf("%q is refused by fasthttp: %v", raw, err)
+		}
+		if !reflect.DeepEqual(usual.head, general.head) || usual.in.Buffered() != general.in.Buffered() {
+			t.Fatalf("%q is read as %+v, but by fasthttp as %+v", raw, usual.head, general.head)
+		}
+	})
+}
+
 // asTwin compares a request with what net/http reads.
 func asTwin(t *testing.T, f *downstreamH1, twin *bufio.Reader, body []byte) {
 	t.Helper()
@@ -70,14 +111,14 @@ func asTwin(t *testing.T, f *downstreamH1, twin *bufio.Reader, body []byte) {
 	}
 	req, err := http.ReadRequest(twin)
 	if err != nil {
-		t.Fatalf("%q %q is refused by net/http: %v", f.x.Method, f.header.RawHeaders(), err)
+		t.Fatalf("%q %q is refused by net/http: %v", f.x.Method, f.head.fieldLines, err)
 	}
 	theirs, err := io.ReadAll(req.Body)
 	if err != nil || !bytes.Equal(theirs, body) {
 		t.Fatalf("body %q, of net/http %q, %v", body, theirs, err)
 	}
-	if string(f.x.Method) != req.Method || string(f.header.RequestURI()) != req.RequestURI || f.x.Protocol != req.Proto {
-		t.Fatalf("%q %q %q, of net/http %q %q %q", f.x.Method, f.header.RequestURI(), f.x.Protocol, req.Method, req.RequestURI, req.Proto)
+	if string(f.x.Method) != req.Method || string(f.head.target) != req.RequestURI || f.x.Protocol != req.Proto {
+		t.Fatalf("%q %q %q, of net/http %q %q %q", f.x.Method, f.head.target, f.x.Protocol, req.Method, req.RequestURI, req.Proto)
 	}
 	if !bytes.EqualFold(f.x.Authority, []byte(req.Host)) {
 		t.Fatalf("for %q, of net/http for %q", f.x.Authority, req.Host)

@@ -11,14 +11,13 @@ import (
 	"github.com/meshgw/meshgw/dataplane/problem"
 )
 
-// parseRequest checks the head and fills in the Exchange. fasthttp has only found the end of the
-// head: everything that two parsers could read differently is rejected here.
+// parseRequest checks the head and fills in the Exchange. Everything that two parsers could read differently is
+// rejected here.
 func (f *downstreamH1) parseRequest() *problem.Error {
 	f.initExchange()
 	x := &f.x
-	h := &f.header
-	x.Method = h.Method()
-	switch string(h.Protocol()) {
+	x.Method = f.head.method
+	switch string(f.head.protocol) {
 	case "HTTP/1.1":
 	case "HTTP/1.0":
 		x.Protocol = "HTTP/1.0"
@@ -69,8 +68,7 @@ func (f *downstreamH1) expectsContinue() bool {
 
 func (f *downstreamH1) checkFields() *problem.Error {
 	x := &f.x
-	raw := f.header.RawHeaders()
-	if len(raw) > 0 {
+	if raw := f.head.fieldLines; x.Fields == nil && len(raw) > 0 { // readUsualHead has parsed its fields already
 		var err error
 		x.Fields, err = message.ParseFields(x.Scratch.Fields[:0], raw)
 		x.Scratch.Fields = x.Fields
@@ -131,7 +129,7 @@ func (f *downstreamH1) checkFraming() *problem.Error {
 // else the upstream could choose another host than the gateway.
 func (f *downstreamH1) checkTarget() *problem.Error {
 	x := &f.x
-	target := f.header.RequestURI()
+	target := f.head.target
 	if len(target) > f.server.cfg.MaxRequestLine {
 		return f.server.targetTooLong()
 	}

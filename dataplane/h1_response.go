@@ -35,7 +35,7 @@ func (f *downstreamH1) Send(x *exchange.Exchange, r *exchange.Response) {
 		services.announce(x, r)
 	}
 	f.conn.allowPause(x.ClientPause())
-	closeAfter := r.Close || f.header.ConnectionClose()
+	closeAfter := r.Close || f.head.closes
 	if r.Tunnel {
 		f.tunnel(r)
 		return
@@ -76,7 +76,7 @@ func (f *downstreamH1) Send(x *exchange.Exchange, r *exchange.Response) {
 // isLastInput reports whether the client will send nothing after the current request. Some clients send an empty line
 // after a body, and close_notify may still follow over TLS.
 func (f *downstreamH1) isLastInput() bool {
-	return f.header.ConnectionClose() &&
+	return f.head.closes &&
 		f.x.Length == 0 &&
 		f.x.Result.Problem == nil &&
 		f.in.Buffered() == 0 &&

@@ -41,7 +41,7 @@ func (p *protocol) begin(x *exchange.Exchange, client downstream.HTTP, disconnec
 }
 
 // RequestTarget implements downstream.HTTP.
-func (f *downstreamH1) RequestTarget() []byte { return f.header.RequestURI() }
+func (f *downstreamH1) RequestTarget() []byte { return f.head.target }
 
 // RequestTarget implements downstream.HTTP.
 func (f *downstreamH2) RequestTarget() []byte { return targetOf(&f.stream.Head) }

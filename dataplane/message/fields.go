@@ -48,6 +48,11 @@ func CutFields(fields []Field, b []byte) (all []Field, rest []byte, err error) {
 	return cutFields(fields, b, len(b))
 }
 
+// CutRequestFields is ParseFields for a block after which more may follow, and returns that.
+func CutRequestFields(fields []Field, b []byte) (all []Field, rest []byte, err error) {
+	return cutFields(fields, b, MaxFields)
+}
+
 func cutFields(fields []Field, b []byte, most int) (all []Field, rest []byte, err error) {
 	for !hasLineEnd(b) {
 		if len(fields) == cap(fields) {
