@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/internal/tcpproxy"
 	"github.com/meshgw/meshgw/dataplane/message"
 )
 
@@ -38,9 +39,9 @@ func (f *downstreamH1) tunnel(r *exchange.Response) {
 	r.Fields = nil
 	s.responsePool.Put(x.Scratch.ResponseScratch)
 	x.Scratch.ResponseScratch = nil
-	f.conn.handOverToRelay(x, client, received, func(err error) {
+	f.conn.handOverToRelay(f.conn.planRelay(x, client, received), func(result tcpproxy.Result) {
 		x.BeginResponse(&s.responsePool)
-		f.finish(err)
+		f.finish(noteRelayEnd(x, result))
 	})
 }
 

@@ -54,10 +54,13 @@ func isSocket(ln Listener) bool {
 	return ok
 }
 
-// speedUp lets a listener for plain HTTP accept with less overhead. Other connections always have to wait for their
-// clients, and would gain nothing.
+// speedUp lets a listener without TLS accept with less overhead. A handshake would dwarf the gain.
 func (ln *Listener) speedUp() {
-	if ln.TLS == nil && !ln.TCP && !ln.Link {
+	switch {
+	case ln.TLS != nil, ln.Link:
+	case ln.TCP:
+		ln.Listener = socket.NewPromptListener(ln.Listener)
+	default:
 		ln.Listener = socket.NewListener(ln.Listener)
 	}
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/metrics"
 	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/dataplane/respond"
+	"github.com/meshgw/meshgw/dataplane/socket"
 	"github.com/meshgw/meshgw/dataplane/tunnel"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
@@ -62,6 +63,7 @@ type Server struct {
 	h1Pool          sync.Pool // *h1
 	h2Pool          sync.Pool // *h2
 	h3Pool          sync.Pool // *downstreamH3
+	tcpPool         sync.Pool // *downstreamTCP
 	http3           h3Ports
 	draining        atomic.Bool
 	// finishBy is the moment by which the last requests have to end. It is zero unless the node is stopping.
@@ -89,6 +91,10 @@ type Server struct {
 
 // New returns a Server with an empty table, and registers its metrics with reg. Serve starts it.
 func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
+	connectTCP := cfg.Dial
+	if connectTCP == nil {
+		connectTCP = socket.Connect // the relay sets the keep-alive
+	}
 	cfg = cfg.withDefaults()
 	s := &Server{cfg: cfg, log: log, wanted: make(chan []string)}
 	resolve, cancelHostLookups := discovery.Cancellable(cfg.Resolve)
@@ -105,6 +111,7 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 	s.headBuffers.New = func() any { return bufio.NewReaderSize(nil, s.cfg.MaxHeader) }
 	s.h1Pool.New = func() any { return newDownstreamH1(s) }
 	s.h2Pool.New = func() any { return newDownstreamH2(s) }
+	s.tcpPool.New = func() any { return newDownstreamTCP(s) }
 	s.evictor = &evictor{
 		clients:        &s.clients,
 		sweepUpstreams: func(now time.Time) { s.table.Load().Sweep(now) },
@@ -126,15 +133,18 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 		Pauses:          &s.pauses,
 		AwaitDescriptor: s.evictor.awaitDescriptor,
 	}
+	tcpDialer := *s.dialer
+	tcpDialer.Connect = connectTCP
 	s.endpoints = &endpoint.Node{
-		Region:  cfg.Region,
-		Dialer:  s.dialer,
-		Conns:   &s.upstreamConns,
-		Buffers: &s.responseBuffers,
-		Pauses:  &s.pauses,
-		Spawn:   s.spawn,
-		Secrets: cfg.Secrets,
-		Log:     log,
+		Region:    cfg.Region,
+		Dialer:    s.dialer,
+		TCPDialer: &tcpDialer,
+		Conns:     &s.upstreamConns,
+		Buffers:   &s.responseBuffers,
+		Pauses:    &s.pauses,
+		Spawn:     s.spawn,
+		Secrets:   cfg.Secrets,
+		Log:       log,
 	}
 	addresses := live.NewAddressBook(s.endpoints, s.cfg.Resolve, cfg.DNS, log)
 	addresses.EndpointSets = cfg.EndpointSets

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -70,7 +71,14 @@ func TestOnlyListenersForPlainHTTPWaitForTheClientToSpeak(t *testing.T) {
 			t.Fatal(err)
 		}
 		g.AddListener(ln)
-		_, isDeferring = ln.Listener.(*socket.Listener)
+		raw, err := ln.Listener.(syscall.Conn).SyscallConn()
+		if err != nil {
+			t.Fatal(err)
+		}
+		raw.Control(func(fd uintptr) {
+			seconds, _ := syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_DEFER_ACCEPT)
+			isDeferring = seconds > 0
+		})
 		return isDeferring
 	}
 	web := &dataplane.Listener{Name: "web"}

@@ -30,7 +30,7 @@ import (
 
 const (
 	protocolTCP = "TCP"
-	// relayCost is what the exchange, the relay and the connection to the endpoint count for in the memory budget.
+	// relayCost is what openTCP, the relay and the connection to the endpoint count for in the memory budget.
 	relayCost = 8 << 10
 )
 
@@ -113,7 +113,7 @@ func (c *servedConn) serveTCP(table *live.Table, rule *routetable.Rule, client n
 	isPassthrough := rule != nil && rule.Passthrough
 	c.hasInput.Store(isWrapped || (len(received) > 0 && !isPassthrough))
 	s := c.server
-	d := newDownstreamTCP(c)
+	d := c.beginTCP()
 	x := &d.x
 	s.load.Inflight.Add(1)
 	x.Memory.Open(s.load.Memory)
@@ -131,8 +131,12 @@ func (c *servedConn) serveTCP(table *live.Table, rule *routetable.Rule, client n
 		}
 		return
 	}
-	x.Result.Status = http.StatusOK
-	c.handOverToRelay(x, client, received, d.finish)
+	plan := c.planRelay(x, client, received)
+	open := newOpenTCP(c.clientConn, x)
+	d.release()
+	plan.lease = &open.attempt.Lease
+	plan.config.Memory = &open.memory
+	c.handOverToRelay(plan, open.finish)
 }
 
 // connectTCP runs the steps of a request up to the response. If it returns false, x.Result.Problem says why.
@@ -173,26 +177,49 @@ func (c *servedConn) waitingState() (ended, broken bool) {
 	return false, broken && !c.hasInput.Load() && !socket.HasUnread(socket.Raw(socket.Unwrap(c.Conn)))
 }
 
-// downstreamTCP is the Downstream of a TCP connection.
+// downstreamTCP is the Downstream of a TCP connection. A connection has one while it is opened, and while it ends.
 type downstreamTCP struct {
-	conn *servedConn
-	x    exchange.Exchange
+	server *Server
+	conn   *servedConn // nil at the end of a relay
+	x      exchange.Exchange
+
+	unwatched exchange.DisconnectWatcher // stands in for the watcher of conn at the end of a relay
 }
 
-func newDownstreamTCP(c *servedConn) *downstreamTCP {
-	d := &downstreamTCP{conn: c}
+var (
+	methodConnect = []byte(http.MethodConnect)
+	tcpUpgrade    = []byte(link.TCPUpgrade)
+)
+
+func newDownstreamTCP(s *Server) *downstreamTCP {
+	d := &downstreamTCP{server: s}
+	d.x.Reset()
+	return d
+}
+
+// takeDownstreamTCP takes a Downstream from the pool, and fills in what is known from the connection.
+func (c *clientConn) takeDownstreamTCP() *downstreamTCP {
+	d := c.server.tcpPool.Get().(*downstreamTCP) // the pool holds nothing else
 	x := &d.x
-	x.Reset()
 	x.Downstream = d
-	x.Start = time.Now()
-	x.Disconnect = &c.disconnect
-	x.Priority = failover.Normal
+	x.Disconnect = &d.unwatched
 	x.Listener = c.listener.Name
 	x.Peer = c.peer
 	x.Secure = c.secure || c.secureAtBalancer
 	x.Protocol = protocolTCP
-	x.Method = []byte(http.MethodConnect)
-	x.Upgrade = []byte(link.TCPUpgrade)
+	x.Method = methodConnect
+	x.Upgrade = tcpUpgrade
+	return d
+}
+
+// beginTCP begins the exchange of a new connection.
+func (c *servedConn) beginTCP() *downstreamTCP {
+	d := c.takeDownstreamTCP()
+	d.conn = c
+	x := &d.x
+	x.Start = time.Now()
+	x.Disconnect = &c.disconnect
+	x.Priority = failover.Normal
 	if len(c.serverName) <= maxServerName {
 		x.Host = bytes.ToLower([]byte(c.serverName))
 	}
@@ -201,12 +228,21 @@ func newDownstreamTCP(c *servedConn) *downstreamTCP {
 
 const maxServerName = 253 // longer names are not logged
 
-// finish ends the exchange, and closes the connection to the endpoint.
+// finish ends the exchange, closes the connection to the endpoint, and releases d.
 func (d *downstreamTCP) finish(err error) {
-	s := d.conn.server
+	s := d.server
 	d.x.BeginResponse(&s.responsePool)
 	s.finish(&d.x, err)
 	d.x.EndResponse(&s.responsePool)
+	d.release()
+}
+
+// release gives d back to the pool.
+func (d *downstreamTCP) release() {
+	d.conn = nil
+	d.x.Reset()
+	d.x.Scratch.Request = d.x.Scratch.Request[:0] // only a connection through a gateway overwrites it
+	d.server.tcpPool.Put(d)
 }
 
 // Addresses implements exchange.TCPDownstream.
@@ -242,7 +278,7 @@ func (d *downstreamTCP) Gone() bool {
 
 // Send implements exchange.Downstream. TCP has no responses, so the exchange just ends.
 func (d *downstreamTCP) Send(x *exchange.Exchange, _ *exchange.Response) {
-	d.conn.server.finish(x, nil)
+	d.server.finish(x, nil)
 }
 
 // Inform implements exchange.Downstream.

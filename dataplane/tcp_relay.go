@@ -8,10 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/internal/tcpproxy"
+	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/socket"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
@@ -29,28 +32,50 @@ const (
 	endpointHeader = "x-meshgw-endpoint"
 )
 
-// The default TCP keep-alive of long connections is that of clients' connections. It lets an idle connection survive
-// an outage of two minutes.
-const (
-	keepAliveTime   = 15 * time.Second
-	keepAliveProbes = 9
-)
+// defaultKeepAlive is the TCP keep-alive of long connections, and the same as that of clients' connections. It lets an
+// idle connection survive an outage of two minutes.
+var defaultKeepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 15 * time.Second, Count: 9}
 
 var errRouteDeleted = errors.New("the route was deleted")
 
-// handOverToRelay makes a relay copy between the client and the endpoint of x once the connection's goroutine has
-// returned. received was already read from client. finish ends the exchange.
-func (c *servedConn) handOverToRelay(x *exchange.Exchange, client net.Conn, received []byte, finish func(error)) {
-	path := pathOf(x)
+// relayPlan is what startRelay needs from an exchange.
+type relayPlan struct {
+	config      tcpproxy.Config
+	path        tcpproxy.Path
+	lease       *upstream.Lease
+	upstream    *live.Upstream
+	endpoint    *endpoint.Endpoint
+	isTCP       bool
+	isForwarded bool
+}
+
+// planRelay prepares a relay between the client and the endpoint of x. received was already read from client.
+func (c *servedConn) planRelay(x *exchange.Exchange, client net.Conn, received []byte) *relayPlan {
 	fromEndpoint := bytes.Clone(x.Attempt.Conn.Buffered())
-	cfg := c.relayConfig(x,
+	plan := &relayPlan{
+		path:        pathOf(x),
+		lease:       &x.Attempt.Lease,
+		upstream:    x.Target.Upstream,
+		endpoint:    x.Attempt.Endpoint,
+		isTCP:       isTCP(x),
+		isForwarded: x.Forwarded != nil,
+	}
+	plan.config = c.relayConfig(x,
 		tcpproxy.Side{Conn: client, Received: received, OwesRecord: c.secure},
 		tcpproxy.Side{Conn: x.Attempt.Conn.Detach(), Received: fromEndpoint},
 	)
 	forgetResponseHead(x)
+	if plan.isTCP {
+		forgetTable(x)
+	}
+	return plan
+}
+
+// handOverToRelay starts the relay once the connection's goroutine has returned. finish ends the exchange.
+func (c *servedConn) handOverToRelay(plan *relayPlan, finish func(tcpproxy.Result)) {
 	c.handOver = func() {
-		c.handOver = nil // otherwise received would stay in memory
-		c.startRelay(x, path, cfg, finish)
+		c.handOver = nil // otherwise the plan would stay in memory
+		c.startRelay(plan, finish)
 	}
 }
 
@@ -90,16 +115,17 @@ func appendEndpointHeader(head []byte, e *failover.Endpoint) []byte {
 func isTCP(x *exchange.Exchange) bool { return x.Target.Upstream.Protocol == routetable.TCP }
 
 // relayConfig returns the settings of the relay for x.
-func (c *clientConn) relayConfig(x *exchange.Exchange, client, endpoint tcpproxy.Side) tcpproxy.Config {
+func (c *clientConn) relayConfig(x *exchange.Exchange, client, server tcpproxy.Side) tcpproxy.Config {
 	s := c.server
 	cfg := tcpproxy.Config{
 		Client:   client,
-		Endpoint: endpoint,
+		Endpoint: server,
 		Idle:     tcpproxy.DefaultIdle,
 		Poller:   s.clients.idle,
 		Pauses:   &s.pauses,
 		Memory:   &x.Memory,
 	}
+	setKeepAlive(&cfg, x.Target.Upstream.Spec.TCPKeepAlive)
 	idle, hasIdle := x.IdleTimeout()
 	if hasIdle {
 		cfg.Idle = idle
@@ -121,37 +147,50 @@ func (c *clientConn) relayConfig(x *exchange.Exchange, client, endpoint tcpproxy
 	return cfg
 }
 
+// setKeepAlive chooses the TCP keep-alive of both sides. own is the upstream's setting, and may be nil.
+func setKeepAlive(cfg *tcpproxy.Config, own *routetable.TCPKeepAlive) {
+	cfg.Endpoint.KeepAlive = &defaultKeepAlive
+	if own == nil {
+		return
+	}
+	config := defaultKeepAlive
+	config.Idle = cmp.Or(time.Duration(own.Idle), config.Idle)
+	config.Interval = cmp.Or(time.Duration(own.Interval), config.Interval)
+	config.Count = cmp.Or(own.Probes, config.Count)
+	cfg.Client.KeepAlive = &config
+	cfg.Endpoint.KeepAlive = &config
+}
+
 // startRelay records the connection and starts its relay. When the relay ends, it calls finish and closes the connection.
-func (c *clientConn) startRelay(x *exchange.Exchange, path tcpproxy.Path, cfg tcpproxy.Config, finish func(error)) {
+func (c *clientConn) startRelay(plan *relayPlan, finish func(tcpproxy.Result)) {
 	s := c.server
-	c.prepareSockets(cfg.Endpoint.Conn, x.Target.Upstream.Spec.TCPKeepAlive)
-	record := &tcpproxy.Record{Path: path, Lease: &x.Attempt.Lease}
+	_ = plan.config.Endpoint.Conn.SetDeadline(time.Time{}) // an error shows in the relay
+	_ = c.SetDeadline(time.Time{})
+	c.limitUnsent()
+	record := &tcpproxy.Record{Path: plan.path, Lease: plan.lease}
 	unregister := func() {}
-	begun := time.Now()
-	cfg.Done = func(result tcpproxy.Result) {
+	isTCP := plan.isTCP // the closure must not keep the plan
+	plan.config.Done = func(result tcpproxy.Result) {
 		unregister()
 		s.clients.relays.Remove(record)
 		c.relay.Store(nil)
-		x.Result.BytesIn += result.In
-		x.Result.BytesOut = result.Out
-		if isTCP(x) {
+		if isTCP {
 			s.load.Inflight.Add(1) // finish subtracts it
-			x.Attempt.Relayed = time.Since(begun)
-			result.Err = relayError(x, result)
 		}
-		finish(result.Err)
-		c.closeGracefully()
+		finish(result)
+		if !isTCP || result.Err != nil || !c.closeIfEnded() {
+			c.closeGracefully()
+		}
 		c.unregister()
 	}
-	relay := tcpproxy.New(cfg)
+	relay := tcpproxy.New(plan.config)
 	record.Relay = relay
-	if x.Forwarded == nil {
+	if !plan.isForwarded {
 		hasRoute := func(route string) bool { return s.table.Load().Rule(route) != nil }
-		unregister = s.tunnels.Add(x.Rule.Name, func() { c.stopRelay(relay, errRouteDeleted) }, hasRoute)
+		unregister = s.tunnels.Add(plan.path.Route, func() { c.stopRelay(relay, errRouteDeleted) }, hasRoute)
 	}
-	s.clients.relays.Add(record, x.Target.Upstream, x.Attempt.Endpoint, s.regions.Mesh.Load())
-	if isTCP(x) {
-		forgetTable(x)
+	s.clients.relays.Add(record, plan.upstream, plan.endpoint, s.regions.Mesh.Load())
+	if isTCP {
 		s.load.Inflight.Add(-1) // an open TCP connection is not a request in flight
 	}
 	c.relay.Store(relay)
@@ -161,19 +200,29 @@ func (c *clientConn) startRelay(x *exchange.Exchange, path tcpproxy.Path, cfg tc
 	}
 }
 
-// prepareSockets removes the deadlines and the keep-alive of requests from both connections. keepAlive may be nil.
-func (c *clientConn) prepareSockets(endpoint net.Conn, keepAlive *routetable.TCPKeepAlive) {
-	_ = endpoint.SetDeadline(time.Time{}) // an error shows in the relay
-	_ = c.SetDeadline(time.Time{})
-	c.limitUnsent()
-	config := net.KeepAliveConfig{Enable: true, Idle: keepAliveTime, Interval: keepAliveTime, Count: keepAliveProbes}
-	if keepAlive != nil {
-		config.Idle = cmp.Or(time.Duration(keepAlive.Idle), config.Idle)
-		config.Interval = cmp.Or(time.Duration(keepAlive.Interval), config.Interval)
-		config.Count = cmp.Or(keepAlive.Probes, config.Count)
-		tcpproxy.SetKeepAlive(c.Conn, config)
+// closeIfEnded is called when both sides have half-closed the connection. It closes a plain connection whose client
+// has all data, and reports whether it did.
+func (c *clientConn) closeIfEnded() bool {
+	if c.secure || c.tcp.TCPConn == nil {
+		return false
 	}
-	tcpproxy.SetKeepAlive(endpoint, config)
+	if unacked, _ := socket.Unacked(socket.Raw(&c.tcp)); unacked > farewell {
+		return false
+	}
+	c.state.Store(connClosed)
+	_ = c.tcp.Close()
+	return true
+}
+
+// noteRelayEnd records the result of its relay in x, and returns the error with which the exchange ends.
+func noteRelayEnd(x *exchange.Exchange, result tcpproxy.Result) error {
+	x.Result.BytesIn += result.In
+	x.Result.BytesOut = result.Out
+	if !isTCP(x) {
+		return result.Err
+	}
+	x.Attempt.Relayed = result.Lasted
+	return relayError(x, result)
 }
 
 // stopRelay ends the connection's relay on this node's initiative. Only a reset shows the peers that their transfer is

@@ -447,15 +447,16 @@ func TestLongConnectionsHaveTheirOwnKeepAlive(t *testing.T) {
 		cfg := dataplane.Config{Dial: recordDials(dialed)}
 		g := startGateway(t, cfg, oneTCPRoute(t, tcpURL(startTCPEndpoint(t, greeter("db"))), keys, "")).listenTCP(t, nil)
 		g.dial(t).wantLine("db")
-		var got [3]int
-		socket.Raw(<-dialed).Control(func(fd uintptr) {
-			for i, option := range []int{unix.TCP_KEEPIDLE, unix.TCP_KEEPINTVL, unix.TCP_KEEPCNT} {
-				got[i], _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, option)
-			}
+		raw := socket.Raw(<-dialed)
+		poll.True(t, func() bool { // the values are set after a second
+			var got [3]int
+			raw.Control(func(fd uintptr) {
+				for i, option := range []int{unix.TCP_KEEPIDLE, unix.TCP_KEEPINTVL, unix.TCP_KEEPCNT} {
+					got[i], _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, option)
+				}
+			})
+			return got == want
 		})
-		if got != want {
-			t.Errorf("with %q, the idle time, interval and probes are %v, want %v", keys, got, want)
-		}
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
+	"github.com/meshgw/meshgw/telemetry"
 )
 
 // startTCPEndpoint calls serve for each connection, and then closes the connection.
@@ -166,6 +167,39 @@ func TestTCPConnectionsAreRefusedByAddressAndByLimit(t *testing.T) {
 	g.dial(t).wantLine("")
 	g.awaitLog(t, `"status":403`)
 	second.send("still open\n").wantLine("still open")
+}
+
+func TestOverlappingTCPConnectionsKeepTheirOwnRecords(t *testing.T) {
+	t.Parallel()
+	const connections = 8
+	addr := startTCPEndpoint(t, greeter("hello"))
+	ended := make(chan *telemetry.Record, connections)
+	cfg := dataplane.Config{Traced: func(r *telemetry.Record) { ended <- r.Clone() }, TraceRatio: 1}
+	g := startGateway(t, cfg, oneTCPRoute(t, tcpURL(addr), "", "")).listenTCP(t, nil)
+	var all []*client
+	for range connections {
+		all = append(all, g.dial(t).wantLine("hello"))
+	}
+	ids := map[string]bool{}
+	for size, c := range all {
+		c.send(strings.Repeat("x", size))
+		c.Conn.(*net.TCPConn).CloseWrite()
+		c.rest()
+		r := <-ended
+		if len(r.Attempts) != 1 {
+			t.Fatalf("got the attempts %v, want one", r.Attempts)
+		}
+		got := fmt.Sprintln(r.Protocol, r.Listener, string(r.Route), r.Upstream, r.Client, r.Attempts[0].Endpoint, r.Status, r.Error, r.In, r.Out)
+		want := fmt.Sprintln("TCP db db up 127.0.0.1", "tcp://"+addr, 200, "", size, len("hello\n")+size+len("bye"))
+		if got != want {
+			t.Errorf("got the record %q, want %q", got, want)
+		}
+		ids[string(r.RequestID)] = true
+		ids[string(r.TraceID)] = true
+	}
+	if len(ids) != 2*connections {
+		t.Errorf("got the IDs %v, want a request ID and a trace ID for each connection", ids)
+	}
 }
 
 func TestAnIdleTCPConnectionIsClosedAfterItsTimeout(t *testing.T) {

@@ -4,10 +4,24 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 )
 
 // ErrForbidden is returned for an address that routes must not reach.
 var ErrForbidden = errors.New("address that no route may reach")
+
+var (
+	nat64       = netip.MustParsePrefix("64:ff9b::/96")  // RFC 6052
+	awsServices = netip.MustParsePrefix("fd00:ec2::/32") // metadata, credentials of containers, name servers
+
+	// metadataServices lacks 169.254.169.254, because that address is link-local.
+	metadataServices = []netip.Addr{
+		netip.MustParseAddr("fd20:ce::254"),       // Google
+		netip.MustParseAddr("fd00:c1::a9fe:a9fe"), // Oracle
+		netip.MustParseAddr("100.100.100.200"),    // Alibaba
+		netip.MustParseAddr("168.63.129.16"),      // Azure
+	}
+)
 
 // check protects against server-side request forgery: no route may send requests to the
 // node's management ports, or to an address that IsForbidden. It sees the address after
@@ -25,25 +39,14 @@ func (d *Dialer) check(to netip.AddrPort) error {
 // address that it contains.
 func IsForbidden(ip netip.Addr) bool {
 	ip = ip.Unmap().WithZone("")
-	if ip.Is6() && netip.MustParsePrefix("64:ff9b::/96").Contains(ip) { // RFC 6052
+	if ip.Is6() && nat64.Contains(ip) {
 		b := ip.As16()
 		ip = netip.AddrFrom4([4]byte(b[12:]))
 	}
 	return ip.IsLinkLocalUnicast() || ip.IsMulticast() || ip.IsUnspecified() || isMetadata(ip)
 }
 
-// isMetadata reports whether ip is the metadata service of a cloud. 169.254.169.254 is
-// missing here, because it is link-local.
+// isMetadata reports whether ip is the metadata service of a cloud.
 func isMetadata(ip netip.Addr) bool {
-	if netip.MustParsePrefix("fd00:ec2::/32").Contains(ip) { // AWS: metadata, credentials of containers, name servers
-		return true
-	}
-	switch ip.String() {
-	case "fd20:ce::254", // Google
-		"fd00:c1::a9fe:a9fe", // Oracle
-		"100.100.100.200",    // Alibaba
-		"168.63.129.16":      // Azure
-		return true
-	}
-	return false
+	return awsServices.Contains(ip) || slices.Contains(metadataServices, ip)
 }

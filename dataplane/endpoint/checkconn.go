@@ -42,11 +42,11 @@ func (e *Endpoint) checkDialer(spec *routetable.HealthCheck) upstream.Dialer {
 		}
 	}
 	if e.Address.CheckPort == 0 {
-		return e.withProxyHeader(e.node.dialer(e.Place, secure))
+		return e.withProxyHeader(e.node.dialer(e.node.Dialer, e.Place, secure))
 	}
 	other := e.Place
 	other.Address = e.checkAddress()
-	return e.node.dialer(other, secure)
+	return e.node.dialer(e.node.Dialer, other, secure)
 }
 
 // checkFailureOf is like failureOf, for an error that concerns only the check. The advice of a protocol mismatch is about

@@ -38,6 +38,8 @@ type Node struct {
 	// Confirm looks up a name whose addresses are known, to confirm one of them before it is dialed. If nil, it is
 	// Dialer.Resolve.
 	Confirm discovery.Lookup
+	// TCPDialer replaces Dialer for the endpoints of TCP routes. It may be nil.
+	TCPDialer *dial.Dialer
 }
 
 // Endpoint is one address of an upstream with its live state. That state outlives changes
@@ -108,7 +110,11 @@ func (n *Node) New(service *routetable.Service, p Place, pending *atomic.Int64) 
 			cfg = secure.Clone()
 			cfg.NextProtos = ALPN(protocol)
 		}
-		return e.withProxyHeader(n.dialer(p, cfg))
+		d := n.Dialer
+		if protocol == routetable.TCP && n.TCPDialer != nil {
+			d = n.TCPDialer
+		}
+		return e.withProxyHeader(n.dialer(d, p, cfg))
 	})
 	return e
 }
@@ -171,9 +177,9 @@ func (e *Endpoint) connect(dial func(routetable.Protocol) upstream.Dialer) {
 
 // dialer returns a function that connects to p. If the address of its host name is not
 // known yet, it waits for the lookup.
-func (n *Node) dialer(p Place, secure *tls.Config) upstream.Dialer {
+func (n *Node) dialer(d *dial.Dialer, p Place, secure *tls.Config) upstream.Dialer {
 	if p.Address.Socket != "" {
-		return n.Dialer.Socket(p.Address.Socket)
+		return d.Socket(p.Address.Socket)
 	}
 	if p.IP.IsValid() {
 		lookup := n.Confirm
@@ -183,12 +189,12 @@ func (n *Node) dialer(p Place, secure *tls.Config) upstream.Dialer {
 		name := confirm.For(p.Address.Host, lookup)
 		return func(ctx context.Context) (net.Conn, error) {
 			return name.Dial(ctx, p.IP, func(ip netip.Addr) (net.Conn, error) {
-				return n.Dialer.Address(netip.AddrPortFrom(ip, uint16(p.Address.Port)), secure)(ctx)
+				return d.Address(netip.AddrPortFrom(ip, uint16(p.Address.Port)), secure)(ctx)
 			})
 		}
 	}
 	resolver := discovery.NewResolver(p.Address.Host, uint16(p.Address.Port), n.Dialer.Resolve, n.Spawn)
-	return n.Dialer.Host(resolver, secure)
+	return d.Host(resolver, secure)
 }
 
 // DialHTTP1 opens a connection that speaks HTTP/1.1.

@@ -19,6 +19,9 @@ func (e *Endpoint) DialFor(ctx context.Context, from, to netip.AddrPort) (net.Co
 	return e.Pool.Dial(ctx)
 }
 
+// SendsAddresses reports whether DialFor uses the addresses of the client's connection.
+func (e *Endpoint) SendsAddresses() bool { return e.proxyProtocol != 0 }
+
 // withProxyHeader returns a dialer that also sends a PROXY header for the node's own connections: health checks and probes.
 func (e *Endpoint) withProxyHeader(connect upstream.Dialer) upstream.Dialer {
 	if e.proxyProtocol == 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/endpoint"
@@ -45,7 +46,10 @@ func (fw *Forwarder) connectTCP(x *exchange.Exchange, e *endpoint.Endpoint) (*at
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	x.Disconnect.CloseOnDisconnect(canceler(cancel))
-	from, to := x.TCPAddresses()
+	var from, to netip.AddrPort
+	if e.SendsAddresses() {
+		from, to = x.TCPAddresses()
+	}
 	raw, err := e.DialFor(ctx, from, to)
 	x.Disconnect.ReleaseConn()
 	if err == nil {

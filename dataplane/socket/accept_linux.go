@@ -22,6 +22,8 @@ type Listener struct {
 	file *os.File // a copy of the socket, because a net.TCPListener cannot wait for a client without accepting it
 	raw  syscall.RawConn
 
+	isPrompt bool // see NewPromptListener
+
 	// inherited means that all waiting connections have the listener's options. A socket from systemd may have older
 	// connections. Only the callback of raw uses the field.
 	inherited bool
@@ -29,7 +31,12 @@ type Listener struct {
 
 // NewListener returns a *Listener that takes ln over. It returns ln itself if that is not a *net.TCPListener, or if
 // the system does not support a Listener.
-func NewListener(ln net.Listener) net.Listener {
+func NewListener(ln net.Listener) net.Listener { return newListener(ln, deferSeconds) }
+
+// NewPromptListener is NewListener for clients that may wait for the server to speak. The kernel does not hold them back.
+func NewPromptListener(ln net.Listener) net.Listener { return newListener(ln, 0) }
+
+func newListener(ln net.Listener, deferFor int) net.Listener {
 	tcp, ok := ln.(*net.TCPListener)
 	if !ok {
 		return ln
@@ -41,14 +48,14 @@ func NewListener(ln net.Listener) net.Listener {
 	raw, _ := file.SyscallConn() // fails only for a nil file
 	closed := raw.Control(func(fd uintptr) {
 		if err = setClientOptions(fd); err == nil {
-			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_DEFER_ACCEPT, deferSeconds)
+			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_DEFER_ACCEPT, deferFor)
 		}
 	})
 	if closed != nil || err != nil {
 		_ = file.Close()
 		return ln
 	}
-	return &Listener{tcp: tcp, file: file, raw: raw}
+	return &Listener{tcp: tcp, file: file, raw: raw, isPrompt: deferFor == 0}
 }
 
 // setClientOptions sets the options that package net gives a connection.
@@ -117,6 +124,9 @@ func (l *Listener) StopDeferring() {
 
 // HasDeferred reports whether the kernel may be holding back a connection, which Close would drop.
 func (l *Listener) HasDeferred() bool {
+	if l.isPrompt {
+		return false
+	}
 	port := l.tcp.Addr().(*net.TCPAddr).Port
 	return mayHaveHalfOpen(unix.AF_INET, port) || mayHaveHalfOpen(unix.AF_INET6, port)
 }

@@ -13,6 +13,9 @@ type Listener struct{ net.Listener }
 // NewListener returns ln.
 func NewListener(ln net.Listener) net.Listener { return ln }
 
+// NewPromptListener returns ln.
+func NewPromptListener(ln net.Listener) net.Listener { return ln }
+
 // StopDeferring does nothing.
 func (*Listener) StopDeferring() {}
 

@@ -10,7 +10,7 @@ import (
 
 // Conn is a TCP connection that reads with TryRead and writes with TryWrite. It is safe for concurrent use.
 //
-// A connection from a Listener has no open net.TCPConn. Its methods that Conn does not override return an error.
+// A connection from a Listener or from Connect has no open net.TCPConn. Its methods that Conn does not override return an error.
 type Conn struct {
 	*net.TCPConn
 	raw  syscall.RawConn
@@ -39,6 +39,7 @@ type owner interface {
 	SetReadDeadline(by time.Time) error
 	SetWriteDeadline(by time.Time) error
 	SetLinger(seconds int) error
+	SetKeepAliveConfig(config net.KeepAliveConfig) error
 }
 
 func (c *Conn) owner() owner {
@@ -140,6 +141,17 @@ func CloseWrite(c net.Conn) error {
 		_ = secure.CloseWrite() // sends close_notify, if the handshake is over
 	}
 	return half.CloseWrite()
+}
+
+// SetKeepAlive sets the TCP keep-alive of the socket below c, if there is one.
+func SetKeepAlive(c net.Conn, config net.KeepAliveConfig) {
+	// The calls fail only if the connection is closed already.
+	switch tcp := Unwrap(c).(type) {
+	case *Conn:
+		_ = tcp.owner().SetKeepAliveConfig(config)
+	case owner:
+		_ = tcp.SetKeepAliveConfig(config)
+	}
 }
 
 // Close closes c. It does not wait for a peer that reads nothing, as TLS does to send close_notify.

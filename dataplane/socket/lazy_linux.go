@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lazySocket is an accepted socket that joins the runtime's poller only when it first has to wait. A connection with one
+// lazySocket is an accepted or connected socket that joins the runtime's poller only when it first has to wait. A connection with one
 // small request never does, which saves several system calls and a wake-up. It implements syscall.RawConn with the
 // guarantees of package net, and is safe for concurrent use.
 type lazySocket struct {
@@ -111,7 +111,7 @@ func (s *lazySocket) join() (polled syscall.RawConn, err error) {
 		return nil, net.ErrClosed
 	}
 	if s.file == nil {
-		s.file = os.NewFile(uintptr(s.fd), "client")
+		s.file = os.NewFile(uintptr(s.fd), "tcp")
 		s.polled, _ = s.file.SyscallConn() // fails only for a nil file
 		err = errors.Join(s.file.SetReadDeadline(s.reading.deadline), s.file.SetWriteDeadline(s.writing.deadline))
 	}
@@ -176,16 +176,40 @@ func (s *lazySocket) SetLinger(seconds int) (err error) {
 		linger = unix.Linger{Onoff: 1, Linger: int32(seconds)}
 	}
 	closed := s.Control(func(fd uintptr) {
-		err = unix.SetsockoptLinger(int(fd), unix.SOL_SOCKET, unix.SO_LINGER, &linger)
+		_, _, errno := syscall.RawSyscall6(
+			unix.SYS_SETSOCKOPT,
+			fd, unix.SOL_SOCKET, unix.SO_LINGER, uintptr(unsafe.Pointer(&linger)), unsafe.Sizeof(linger), 0,
+		)
+		if errno != 0 {
+			err = errno
+		}
 	})
 	return errors.Join(closed, err)
 }
 
+// SetKeepAliveConfig leaves the values that are not positive as they are.
+func (s *lazySocket) SetKeepAliveConfig(config net.KeepAliveConfig) error {
+	return s.Control(func(fd uintptr) {
+		if !config.Enable {
+			setOption(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 0)
+			return
+		}
+		setOption(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
+		setOption(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, wholeSeconds(config.Idle))
+		setOption(fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, wholeSeconds(config.Interval))
+		setOption(fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, int32(config.Count))
+	})
+}
+
+// wholeSeconds rounds d up.
+func wholeSeconds(d time.Duration) int32 { return int32((d + time.Second - 1) / time.Second) }
+
 func (s *lazySocket) RemoteAddr() net.Addr { return tcpAddr(&s.peer) }
 
 // LocalAddr asks the kernel, because few connections need it. After Close, it returns the unspecified address.
-func (s *lazySocket) LocalAddr() net.Addr {
-	var own unix.RawSockaddrInet6
+func (s *lazySocket) LocalAddr() net.Addr { return tcpAddr(new(s.localAddress())) }
+
+func (s *lazySocket) localAddress() (own unix.RawSockaddrInet6) {
 	_ = s.Control(func(fd uintptr) {
 		size := uint32(unsafe.Sizeof(own))
 		_, _, _ = syscall.RawSyscall(
@@ -193,7 +217,7 @@ func (s *lazySocket) LocalAddr() net.Addr {
 			fd, uintptr(unsafe.Pointer(&own)), uintptr(unsafe.Pointer(&size)),
 		)
 	})
-	return tcpAddr(&own)
+	return own
 }
 
 // tcpAddr converts an address of either family. The result shares its memory with a.

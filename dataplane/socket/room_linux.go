@@ -40,9 +40,9 @@ func LimitUnread(raw syscall.RawConn, n int) (isNear bool) {
 			return
 		}
 		isNear = true
-		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, n/2) // the kernel doubles it
+		setOption(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, int32(n/2)) // the kernel doubles it
 		// Without this option, the window would keep its first limit.
-		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_WINDOW_CLAMP, n)
+		setOption(fd, unix.IPPROTO_TCP, unix.TCP_WINDOW_CLAMP, int32(n))
 	})
 	return isNear
 }

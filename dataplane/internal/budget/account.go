@@ -44,6 +44,13 @@ func (a *Account) Close() {
 	}
 }
 
+// MoveTo makes next, which must be empty, hold what a holds.
+func (a *Account) MoveTo(next *Account) {
+	next.budget = a.budget
+	next.Surplus = a.Surplus
+	next.held.Store(a.held.Swap(0))
+}
+
 func (a *Account) note(n int64, taken bool) bool {
 	if taken {
 		a.held.Add(n)

@@ -184,7 +184,7 @@ type halfCloser interface{ CloseWrite() error }
 // hiddenReset returns the error of a reset that looks like the end of the input. The kernel reports a reset only once,
 // so a read gets EOF if a write has got the error first. That error is EPIPE if the peer had finished before its reset.
 func (d *direction) hiddenReset() error {
-	if !isBroken(d.src.Conn) {
+	if d.opposite.hasWrittenAll() || !isBroken(d.src.Conn) {
 		return nil
 	}
 	d.opposite.writing.Lock() // no write to a broken connection blocks
@@ -193,6 +193,15 @@ func (d *direction) hiddenReset() error {
 		return nil
 	}
 	return d.opposite.writeErr
+}
+
+// hasWrittenAll reports whether no write is in progress, and none has failed.
+func (d *direction) hasWrittenAll() bool {
+	if !d.writing.TryLock() {
+		return false
+	}
+	defer d.writing.Unlock()
+	return d.writeErr == nil
 }
 
 // write reports whether dst has accepted p.

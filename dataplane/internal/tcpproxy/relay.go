@@ -66,6 +66,10 @@ type Side struct {
 	Received []byte        // what was already read from Conn
 	MaxStall time.Duration // how long the peer may accept none of the data that waits for it; zero leaves that to Idle
 
+	// KeepAlive replaces the TCP keep-alive of Conn unless it is nil. No probe is due in the first second, so it is set
+	// only for a connection that lasts until the first check.
+	KeepAlive *net.KeepAliveConfig
+
 	// OwesRecord says that Conn uses TLS, and that the buffer which crypto/tls keeps after the first large record has
 	// not been paid for.
 	OwesRecord bool
@@ -75,6 +79,7 @@ type Side struct {
 type Result struct {
 	In, Out int64 // bytes from and to the client
 	Err     error // nil if both sides have closed their connections
+	Lasted  time.Duration
 
 	// ClientHadFinished says that Err is a reset which came after the client had finished sending.
 	ClientHadFinished bool
@@ -246,6 +251,7 @@ func (r *Relay) end() {
 	}
 	result.In = r.up.bytes.Load()
 	result.Out = r.down.bytes.Load()
+	result.Lasted = time.Since(r.begun)
 	r.cfg.Done(result)
 }
 

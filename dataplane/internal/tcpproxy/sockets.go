@@ -9,12 +9,11 @@ import (
 
 // The functions of this file act on the socket below a connection's TLS. They accept connections without a socket too.
 
-// SetKeepAlive sets the TCP keep-alive of a connection.
-func SetKeepAlive(c net.Conn, config net.KeepAliveConfig) {
-	if tcp, ok := socket.Unwrap(c).(interface {
-		SetKeepAliveConfig(config net.KeepAliveConfig) error
-	}); ok {
-		_ = tcp.SetKeepAliveConfig(config) // fails only if the connection is closed already
+// applyKeepAlive sets s.KeepAlive on the socket, unless that has been done. The caller holds the relay's lock.
+func (s *Side) applyKeepAlive() {
+	if s.KeepAlive != nil {
+		socket.SetKeepAlive(s.Conn, *s.KeepAlive)
+		s.KeepAlive = nil
 	}
 }
 

@@ -62,6 +62,7 @@ func (r *Relay) findEnd() func() {
 	r.isBusy = false
 	hasUndelivered := false
 	for _, d := range [...]*direction{&r.up, &r.down} {
+		d.src.applyKeepAlive()
 		// The reset of a peer goes unnoticed while nothing reads from it: after its half-close, or during a blocked write.
 		mayMissReset := !d.isParked && !d.opposite.isHalfClosed && !isUnix(d.src.Conn)
 		if mayMissReset && isBroken(d.src.Conn) {

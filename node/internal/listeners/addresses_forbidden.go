@@ -15,8 +15,8 @@ func (a *Addresses) IsForbiddenAddr(to netip.AddrPort) bool {
 // IsManagementAddr reports whether an address belongs to the admin API, Serf RPC, gossip or
 // the mesh link of this node. No route may forward requests there.
 func (a *Addresses) IsManagementAddr(to netip.AddrPort) bool {
-	listening := a.All()
-	for _, listen := range []string{listening.Admin, listening.RPC, listening.Gossip, a.self.Config.Gossip.Bind, listening.Mesh} {
+	bound := &a.ports.Bound
+	for _, listen := range []string{bound.Admin, a.mesh.RPCAddr(), a.mesh.Addr(), a.self.Config.Gossip.Bind, bound.Mesh} {
 		own, err := netip.ParseAddrPort(listen)
 		if err != nil || own.Port() != to.Port() {
 			continue
