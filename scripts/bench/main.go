@@ -68,7 +68,7 @@ func measure(ctx context.Context, args []string) error {
 	resultsFile := f.String("results", "", "a JSON file to which -measure mesh adds the figures of the chart")
 	what := f.String(
 		"measure",
-		"mesh,distance,page,workloads,sizes",
+		"mesh,distance,page,hung,instructions,workloads,sizes",
 		"mesh,distance,page,workloads,sizes = the tables of docs/performance.md; mesh = sharedlimit,regions,routechange,small; or some of changes,limitaccuracy,plain,features,tls,http2,grpc,abuse,seeing,latency,memory,failover,hung,reload,scale,cores,limits,busy,tail,instructions; profile = renew cmd/meshgw/default.pgo",
 	)
 	rounds := f.Int("rounds", 3, "rounds of each measurement")
@@ -106,7 +106,7 @@ func measure(ctx context.Context, args []string) error {
 			"latency":       b.latency,
 			"memory":        b.memory,
 			"failover":      b.failover,
-			"hung":          b.failoverRow,
+			"hung":          b.hung,
 			"reload":        b.reloads,
 			"scale":         b.ofMeshgw(b.scale),
 			"limits":        b.ofMeshgw(b.limits),

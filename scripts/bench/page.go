@@ -35,8 +35,6 @@ func (b *bench) page() error {
 		}),
 		b.latencyRow(3000),
 		b.memoryRows(pair),
-		b.failoverRow(),
-		b.instructionsRow(),
 	)
 }
 
@@ -46,7 +44,7 @@ func (b *bench) peerTable() {
 	table(title, append([]string{"1 KiB responses unless noted"}, names(b.peers)...)...)
 }
 
-// memory and instructions print what the page has of them.
+// memory, instructions and hung print their rows in a table of their own.
 func (b *bench) memory() error {
 	b.peerTable()
 	pair, err := b.certificate()
@@ -56,6 +54,11 @@ func (b *bench) memory() error {
 func (b *bench) instructions() error {
 	b.peerTable()
 	return b.instructionsRow()
+}
+
+func (b *bench) hung() error {
+	b.peerTable()
+	return b.failoverRow()
 }
 
 // loadRow is a row of the page that a load has as its result.
