@@ -158,6 +158,8 @@ func (s *Server) routeCalls() []admincalls.Call {
 				admincalls.Required("url", "The request's URL."),
 				admincalls.List("header", "A header of the request, as `NAME: VALUE`. You can repeat the parameter."),
 				admincalls.Text("client", "The client's IP address, which selects the route table during a trial."),
+				admincalls.Text("tenant", "The name of the request's tenant, which can choose the upstream.").
+					AddedIn("0.9.0"),
 				admincalls.Mesh(),
 			},
 			Result: admincalls.OneOf{api.Explanation{}, api.MeshExplanation{}},

@@ -207,6 +207,7 @@ func (s *Server) explain(r *request) (any, error) {
 		URL:     r.Query.Text("url"),
 		Headers: r.Query.List("header"),
 		Client:  r.Query.Text("client"),
+		Tenant:  r.Query.Text("tenant"),
 	}
 	if r.Query.Bool("mesh") {
 		return s.routes.ExplainMesh(r.Context(), asked)

@@ -62,6 +62,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 			Params: []admincalls.Param{
 				admincalls.Text("search", "Selects the tenants whose name contains this text, in any case."),
 				admincalls.Text("plan", "Selects the tenants with this plan."),
+				admincalls.Text("cell", "Selects the tenants in this cell.").AddedIn("0.9.0"),
 				after,
 				admincalls.Text("limit", "The most tenants on a page, up to 1000. The default is 100.").
 					CheckedBy(admincalls.CheckTenantPageSize),
@@ -226,6 +227,7 @@ func listTenants(tenants Tenants, r *request) (any, error) {
 	return tenants.ListTenants(api.TenantQuery{
 		Search: r.Query.Text("search"),
 		Plan:   r.Query.Text("plan"),
+		Cell:   r.Query.Text("cell"),
 		After:  r.Query.Text("after"),
 		Limit:  r.Query.Int("limit"),
 	})

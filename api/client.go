@@ -209,6 +209,9 @@ func (r ExplainRequest) query() url.Values {
 	if r.Client != "" {
 		query.Set("client", r.Client)
 	}
+	if r.Tenant != "" {
+		query.Set("tenant", r.Tenant)
+	}
 	return query
 }
 

@@ -95,6 +95,7 @@ type ExplainRequest struct {
 	URL     string   `json:"url"`
 	Headers []string `json:"headers,omitempty"` // each as "name: value"
 	Client  string   `json:"client,omitempty"`  // address of the client, for routes with client_ip and for the choice of the table during a trial
+	Tenant  string   `json:"tenant,omitempty"`  // the name of the request's tenant
 }
 
 // Explanation names the route that matches a request, and why.
@@ -109,6 +110,20 @@ type Explanation struct {
 
 	// Trial is the running trial. It is absent if this node does not have the trial's route table.
 	Trial *ExplainedTrial `json:"trial,omitempty"`
+
+	// Tenant is present if the question names a tenant. The field `upstream` then has only that tenant's upstreams.
+	Tenant *ExplainedTenant `json:"tenant,omitempty"`
+}
+
+// ExplainedTenant says what a route does with the requests of one tenant.
+type ExplainedTenant struct {
+	Name    string   `json:"name"`              // The name of the tenant.
+	Unknown bool     `json:"unknown,omitempty"` // True if the node has no tenant with this name.
+	Plan    string   `json:"plan,omitempty"`    // The tenant's plan.
+	Cell    string   `json:"cell,omitempty"`    // The tenant's cell.
+	Regions []string `json:"regions,omitempty"` // The only regions whose endpoints get the requests. If it is absent, all regions do.
+	Status  int      `json:"status,omitempty"`  // The status with which the route rejects the tenant, 403 or 503. It is absent if the route serves the tenant.
+	Why     string   `json:"why,omitempty"`     // The reason for `status`.
 }
 
 // ExplainedTrial says which route table a request gets while a trial is running.

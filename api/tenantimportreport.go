@@ -10,6 +10,8 @@ const (
 	ImportBillingDayChanged = "billing_day_changed"
 	ImportSuspended         = "suspended"
 	ImportExpiryShortened   = "expiry_shortened"
+	ImportCellSet           = "cell_set"
+	ImportRegionsSet        = "regions_set"
 
 	// The remaining kinds are facts that the import has not applied as they were written.
 
@@ -18,6 +20,8 @@ const (
 	ImportExpiryKept     = "expiry_kept"
 	ImportSuspensionKept = "suspension_kept"
 	ImportTenantSkipped  = "tenant_skipped"
+	ImportCellKept       = "cell_kept"
+	ImportRegionsKept    = "regions_kept"
 )
 
 // MaxImportExamples is the maximum length of TenantImportEffect.First.
@@ -26,8 +30,9 @@ const MaxImportExamples = 10
 // TenantImportEffect counts one kind of change that an import has made, or has declined to make.
 type TenantImportEffect struct {
 	// A change is `tenant_created`, `key_added`, `key_revoked`, `plan_changed`, `priority_changed`,
-	// `billing_day_changed`, `suspended` or `expiry_shortened`. The kinds `key_renamed`, `key_name_kept`, `expiry_kept`,
-	// `suspension_kept` and `tenant_skipped` mean that the mesh now differs from the import.
+	// `billing_day_changed`, `cell_set`, `regions_set`, `suspended` or `expiry_shortened`. The kinds `key_renamed`,
+	// `key_name_kept`, `expiry_kept`, `suspension_kept`, `cell_kept`, `regions_kept` and `tenant_skipped` mean
+	// that the mesh now differs from the import.
 	Kind string `json:"kind"`
 
 	Count int                   `json:"count"` // The number of tenants or keys.

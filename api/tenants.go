@@ -20,6 +20,9 @@ type Tenant struct {
 
 	// The day on which the tenant's monthly quotas start again. If it is absent, they follow the calendar.
 	BillingDay int `json:"billing_day,omitempty"`
+
+	Cell    string   `json:"cell,omitempty"`    // The cell, which routes map to an upstream.
+	Regions []string `json:"regions,omitempty"` // The only regions whose endpoints get the tenant's requests. If it is absent, all regions do.
 }
 
 // TenantKey describes an API key of a stored tenant. The key itself cannot be read back.
@@ -41,6 +44,7 @@ type TenantPage struct {
 type TenantQuery struct {
 	Search string // a part of the name, in any case
 	Plan   string
+	Cell   string
 	After  string // TenantPage.Next of the previous page
 	Limit  int    // the most tenants on the page, up to MaxTenantBatch; zero means 100
 }
@@ -58,6 +62,13 @@ type TenantRequest struct {
 	// its day.
 	BillingDay *int `json:"billing_day,omitempty"`
 
+	// The cell, or an empty string for none. If it is absent, an existing tenant keeps its cell.
+	Cell *string `json:"cell,omitempty"`
+
+	// The only regions whose endpoints get the tenant's requests, or an empty list for all regions. If it is absent, an
+	// existing tenant keeps its regions.
+	Regions *[]string `json:"regions,omitempty"`
+
 	// Changes the tenant only if it exists. Otherwise the status is 404.
 	IfExists bool `json:"if_exists,omitempty"`
 }
@@ -71,6 +82,12 @@ type TenantSignUp struct {
 
 	// The day from 1 to 31 on which the tenant's monthly quotas start again. If it is absent, they follow the calendar.
 	BillingDay *int `json:"billing_day,omitempty"`
+
+	// The cell, which routes map to an upstream.
+	Cell string `json:"cell,omitempty"`
+
+	// The only regions whose endpoints get the tenant's requests. If it is absent or empty, all regions do.
+	Regions *[]string `json:"regions,omitempty"`
 
 	// The first key. If it is absent, the node generates a key that does not expire.
 	Key TenantKeyRequest `json:"key,omitzero"`
@@ -153,7 +170,7 @@ func (o TenantOptions) query() url.Values {
 // Tenants returns a page of the stored tenants.
 func (c *Client) Tenants(ctx context.Context, q TenantQuery) (TenantPage, error) {
 	query := url.Values{}
-	for name, value := range map[string]string{"search": q.Search, "plan": q.Plan, "after": q.After} {
+	for name, value := range map[string]string{"search": q.Search, "plan": q.Plan, "cell": q.Cell, "after": q.After} {
 		if value != "" {
 			query.Set(name, value)
 		}

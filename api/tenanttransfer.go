@@ -37,8 +37,15 @@ type TenantRecord struct {
 	// The day from 1 to 31 on which the tenant's monthly quotas start again.
 	BillingDay *int `json:"billing_day,omitempty"`
 
-	// Imports the route table's tenant with this name: its keys, and its plan and priority unless the record has others.
-	// It needs the role `write`.
+	// The cell. An import sets it only if the tenant has never had a cell.
+	Cell string `json:"cell,omitempty"`
+
+	// The only regions whose endpoints get the tenant's requests. An import sets them only if the tenant has never had
+	// regions.
+	Regions []string `json:"regions,omitempty"`
+
+	// Imports the route table's tenant with this name: its keys, and its plan, priority, cell and regions unless the
+	// record has others. It needs the role `write`.
 	FromRoutes bool `json:"from_routes,omitempty"`
 }
 

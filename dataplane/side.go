@@ -47,6 +47,7 @@ func (s *Server) derive(from *exchange.Exchange, at stage, fields []message.Fiel
 	x.Peer = from.Peer
 	x.PeerHeaders = bytes.Clone(from.PeerHeaders)
 	x.Secure = from.Secure
+	x.Regions = from.Regions
 	if at == stageReceived {
 		x.SNI = from.SNI
 		x.QueryKeys = bytes.Clone(from.QueryKeys) // its own route decides whether they count

@@ -31,6 +31,10 @@ type Facts struct {
 
 	// TenantClashes describes how tenants of the route table conflict with stored tenants.
 	TenantClashes []string `json:"tenant_clashes,omitempty"`
+	// UnservedTenants describes the routes that must respond with 503 to tenants that they admit.
+	UnservedTenants []string `json:"unserved_tenants,omitempty"`
+	// IgnoringPlacements names the members that ignore cells and regions, if any tenant has either.
+	IgnoringPlacements []string `json:"ignoring_placements,omitempty"`
 
 	// For the check "upstreams".
 	Upstreams []Upstream `json:"upstreams"`

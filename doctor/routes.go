@@ -40,6 +40,8 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 		r.emptyRegions(),
 		r.partialMaintenance(),
 		r.tenantClashes(),
+		r.ignoredPlacements(),
+		r.unservedTenants(),
 		r.featureProblems(),
 	)
 	var pending groups[api.Pending]

@@ -1,6 +1,10 @@
 package doctor
 
-import "github.com/meshgw/meshgw/api"
+import (
+	"slices"
+
+	"github.com/meshgw/meshgw/api"
+)
 
 const fixTenantClash = showTable + " # save it, remove or correct the tenant, then: meshgw routes apply FILE --prune"
 
@@ -11,4 +15,27 @@ func (r Survey) tenantClashes() []api.Finding {
 		"tenant_clash",
 		func(clash string, _ []string) (what, next string) { return clash, fixTenantClash },
 	)
+}
+
+// unservedTenants reports the routes that have no upstream or no endpoint for some of their tenants.
+func (r Survey) unservedTenants() []api.Finding {
+	const next = showTable + " # add the upstream or the endpoint, or move the tenants with: meshgw tenant put"
+	found := grouped(r, func(a NodeReport) []string { return a.UnservedTenants })
+	return found.findings("tenants_unserved", func(gap string, _ []string) (string, string) { return gap, next })
+}
+
+// ignoredPlacements reports the members that are too old to keep tenants in their regions.
+func (r Survey) ignoredPlacements() []api.Finding {
+	older := grouped(r, func(a NodeReport) []string { return a.IgnoringPlacements }).keys
+	if len(older) == 0 {
+		return nil
+	}
+	slices.Sort(older)
+	return []api.Finding{{
+		Code: "tenant_regions_ignored",
+		What: joinSome(older) + verb(len(older), " runs", " run") + " meshgw 0.8.0 or older, which ignores " +
+			"the cells and regions of tenants, so their requests can reach any region",
+		Nodes: older,
+		Next:  showStatus + " # upgrade or remove these nodes",
+	}}
 }

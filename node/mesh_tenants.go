@@ -20,6 +20,7 @@ func newTenants(g *gateway) *tenants.Store {
 		Mesh:        g.confirmingMesh(),
 
 		WithoutBillingDays: func() []string { return members.Before(roster.LimitRegions, g.members.All()) },
+		WithoutCells:       func() []string { return members.Before(roster.LimitLedger, g.members.All()) },
 	})
 }
 

@@ -67,7 +67,7 @@ const LimitPlans = 4
 const LimitRegions = 5
 
 // LimitLedger is the value of Node.LimitMessages from which a node counts monthly quotas in the ledger, and knows extra
-// amounts and overage. Version 0.9.0 added it.
+// amounts, overage, and the cells and regions of tenants. Version 0.9.0 added it.
 const LimitLedger = 6
 
 // OldestRelease is the oldest release whose nodes are supported in a mesh with this release.

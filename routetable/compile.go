@@ -50,6 +50,7 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 		s := t.serviceByName[u.Name]
 		if s == nil || s.Spec != u {
 			s = compileUpstream(u)
+			s.endpointRegions = regionsOfEndpoints(s.Endpoints)
 		}
 		c.services = append(c.services, s)
 		c.serviceByName[u.Name] = s
@@ -138,6 +139,11 @@ func (c *compiler) assignIndexes() {
 // old table.
 func (c *compiler) sameReferences(r *Route) bool {
 	upstream := func(name string) bool { return c.serviceByName[name] == c.old.serviceByName[name] }
+	for _, name := range r.tenantUpstreams() {
+		if !upstream(name) {
+			return false
+		}
+	}
 	return r.isTCP(c.tcpListeners) == r.isTCP(c.old.tcpListeners) &&
 		upstream(r.Upstream) &&
 		!slices.ContainsFunc(r.mirrors(), func(m Mirror) bool { return !upstream(m.Upstream) }) &&

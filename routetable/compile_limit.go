@@ -54,6 +54,8 @@ func compileRate(r *Rate, burst *int64) (n int64, per time.Duration, size int64)
 func compileTenant(t *Tenant) *TenantRule {
 	r := &TenantRule{Name: t.Name, Spec: t, HasPriority: t.Priority != "", Plan: t.Plan}
 	r.Priority, _ = priority(t.Priority)
+	r.Cell = t.Cell
+	r.Regions = NewRegionSet(valueOr(t.Regions, nil))
 	if t.Limits != nil {
 		r.N, r.Per, r.Burst = compileRate(t.Limits.Rate, t.Limits.Burst)
 		r.Concurrency = t.Limits.Concurrency

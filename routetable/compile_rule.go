@@ -2,6 +2,7 @@ package routetable
 
 import (
 	"cmp"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -82,7 +83,7 @@ func (r *Rule) addTargetRules() {
 	var answers []Target
 	for i := range r.Spec.Split {
 		s := &r.Spec.Split[i]
-		at := slices.IndexFunc(r.Targets, func(t Target) bool { return t.Upstream.Name == s.Upstream })
+		at := slices.IndexFunc(r.SplitTargets(), func(t Target) bool { return t.Upstream.Name == s.Upstream })
 		changesHeaders := s.RequestHeaders != nil || s.ResponseHeaders != nil
 		if s.Respond == nil && (at < 0 || !changesHeaders) {
 			continue
@@ -126,13 +127,13 @@ func (e *HeaderEdit) then(next *HeaderEdit) *HeaderEdit {
 // resolve looks up the upstreams and limits of a route.
 func (c *compiler) resolve(r *Rule) {
 	var missing []string
-	target := func(name string, weight int, keepsSessions bool) {
+	target := func(name string, weight int, needsNoWeight bool) {
 		s := c.serviceByName[name]
 		if s == nil {
 			missing = append(missing, "upstream "+strconv.Quote(name))
 			return
 		}
-		if weight > 0 || keepsSessions {
+		if weight > 0 || needsNoWeight {
 			r.Targets = append(r.Targets, Target{
 				Upstream: s,
 				Weight:   weight,
@@ -153,6 +154,23 @@ func (c *compiler) resolve(r *Rule) {
 			target(s.Upstream, s.Weight, s.KeepSessions)
 		}
 	}
+	addAll := func(upstreams map[string]string) map[string]int {
+		if upstreams == nil {
+			return nil
+		}
+		r.Targets = slices.Clip(r.Targets) // other rules may share the array
+		positions := make(map[string]int, len(upstreams))
+		for _, key := range slices.Sorted(maps.Keys(upstreams)) {
+			next := len(r.Targets)
+			target(upstreams[key], 0, true)
+			if len(r.Targets) > next {
+				positions[key] = next
+			}
+		}
+		return positions
+	}
+	r.byTenant.byCell = addAll(r.Spec.CellUpstreams)
+	r.byTenant.byPlan = addAll(r.Spec.PlanUpstreams)
 	for _, name := range r.Spec.Limits {
 		if l := c.limitByName[name]; l != nil {
 			r.Limits = append(r.Limits, l)

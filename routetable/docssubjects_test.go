@@ -19,7 +19,7 @@ func subjects() map[string][]subject {
 	return map[string][]subject{
 		"Route": {
 			{"Name and matching", "name hosts match listeners precedence created encoded_slashes leading_slashes ignore_warnings"},
-			{"Actions", "upstream split redirect respond files gather rate_limits"},
+			{"Actions", "upstream split cell_upstreams plan_upstreams redirect respond files gather rate_limits"},
 			{"HTTPS", "tls tls_ask allow_http"},
 			{"Access control", "allow deny auth satisfy tenants plans cors"},
 			{"Limits and overload", "limits max_body priority"},

@@ -32,10 +32,13 @@ type Rule struct {
 
 	Respond  *Response
 	Redirect *Redirect // Status is always set; see AppendLocation
-	// Targets are the upstreams that have a weight above 0 or keep their sessions, in the order of the file.
+	// Targets are the upstreams that have a weight above 0 or keep their sessions, in the order of the file. The
+	// upstreams of cell_upstreams and plan_upstreams follow them, so a request may use only those of TargetsFor.
 	Targets []Target
 	Answers []Target // shares of the split without an upstream: their Rule has the response
 	Weight  int      // sum of the weights of Targets and Answers
+
+	byTenant tenantTargets
 
 	RateLimits bool // the route answers the rate limit service, instead of all these
 	Gather     []GatheredPart
@@ -235,6 +238,8 @@ type TenantRule struct {
 	StoredID    string // distinguishes a stored tenant from others that have had its name; empty in a table
 	Suspended   bool
 	BillingDay  int // the day on which a stored tenant's months begin; zero means the first
+	Cell        string
+	Regions     RegionSet
 
 	program string // the program that owns the tenant, if any
 }

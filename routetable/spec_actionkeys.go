@@ -16,13 +16,16 @@ func (r *Route) UnusableDefaults(isOwn func(key string) bool) []string {
 	keeps := func(key string) bool { return !slices.Contains(fields, key) }
 	hasUpstream := r.Upstream != "" && keeps("upstream")
 	splitsToUpstream := keeps("split") && slices.ContainsFunc(r.Split, func(s Split) bool { return s.Upstream != "" })
+	mapsTenants := r.tenantAction() != "" && keeps(r.tenantAction())
+	splitsTenants := r.RoutesByTenant() && r.Split != nil && keeps("split")
 	if r.Redirect != nil && keeps("redirect") {
 		fields = append(fields, "compress")
 	}
 	if r.AccelRedirect != nil && isOwn("accel_redirect") {
 		fields = append(fields, "cache") // a route has no other way to decline the default
 	}
-	if !hasUpstream && !splitsToUpstream {
+	isProxied := hasUpstream || splitsToUpstream
+	if !isProxied && !mapsTenants && !splitsTenants {
 		for _, key := range r.forwardingKeys() {
 			if key.isSet {
 				fields = append(fields, key.name)
@@ -41,7 +44,9 @@ func (r *Route) UnusableDefaults(isOwn func(key string) bool) []string {
 // upstream complete each other, so neither displaces the other.
 func (r *Route) displacedActions(isOwn func(key string) bool) (keys []string) {
 	passesMissing := r.Files != nil && r.Files.PassMissing
-	fitsFiles := func(key string) bool { return key == "files" || key == "upstream" || key == "split" }
+	fitsFiles := func(key string) bool {
+		return slices.Contains([]string{"files", "upstream", "split", r.tenantAction()}, key)
+	}
 	all := r.actions()
 	if passesMissing {
 		all = append(all, choice{"files", true})
@@ -61,7 +66,7 @@ func (r *Route) displacedActions(isOwn func(key string) bool) (keys []string) {
 
 // actions returns a choice for each action. Files with pass_missing do not count as set.
 func (r *Route) actions() []choice {
-	return routeFeatures.appendActions([]choice{
+	all := routeFeatures.appendActions([]choice{
 		{"upstream", r.Upstream != ""},
 		{"split", r.Split != nil},
 		{"redirect", r.Redirect != nil},
@@ -69,6 +74,10 @@ func (r *Route) actions() []choice {
 		{"rate_limits", r.RateLimits},
 		{"gather", r.Gather != nil},
 	}, r)
+	if key := r.tenantAction(); key != "" {
+		all = append(all, choice{key, true})
+	}
+	return all
 }
 
 // forwardingKey is a key that only concerns the exchange with an upstream.
@@ -92,6 +101,8 @@ func (r *Route) forwardingKeys() []forwardingKey {
 		{name: "mirrors", isSet: r.Mirrors != nil, hasOwnError: lacksSplit},
 		{name: "cache", isSet: r.Cache != nil, hasOwnError: lacksSplit},
 		{name: "accel_redirect", isSet: r.AccelRedirect != nil, hasOwnError: lacksSplit},
+		{name: "cell_upstreams", isSet: r.CellUpstreams != nil, hasOwnError: true},
+		{name: "plan_upstreams", isSet: r.PlanUpstreams != nil, hasOwnError: true},
 	}
 }
 

@@ -197,6 +197,15 @@ type Route struct {
 	// requires `upstream` or `split`, and cannot be combined with `cache`.
 	// Default: the header is passed on to the client.
 	AccelRedirect *AccelRedirect `json:"accel_redirect,omitempty"`
+
+	// The upstream for the tenants of each cell. It alone decides for a tenant that has a cell, so a tenant whose cell is
+	// not listed gets 503. It requires `plans` or `tenants`, and stands beside `upstream` or `split`, or in their place.
+	// Default: the cells of tenants are ignored.
+	CellUpstreams map[string]string `json:"cell_upstreams,omitzero"`
+
+	// The upstream for the tenants of each plan, unless `cell_upstreams` decides. Other plans use `upstream` or `split`,
+	// and get 503 if the route has neither. It requires `plans` or `tenants`.
+	PlanUpstreams map[string]string `json:"plan_upstreams,omitzero"`
 }
 
 // AccessLog changes what the access log shows of a route's requests. It does not affect metrics, traces or

@@ -21,6 +21,16 @@ type Tenant struct {
 	// The name of the tenant's plan, which routes list in `plans` and limits in `plan_rates`.
 	// Default: no plan.
 	Plan string `json:"plan,omitempty"`
+
+	// The name of the tenant's cell, which routes map to an upstream in `cell_upstreams`.
+	// Default: no cell.
+	Cell string `json:"cell,omitempty"`
+
+	// The only regions whose endpoints may receive the tenant's requests. Without a usable endpoint there, a request
+	// gets 503.
+	// Allowed: up to 128 bytes, counting a comma between the names.
+	// Default: all regions.
+	Regions *[]string `json:"regions,omitempty"`
 }
 
 // Identify says how the requests of a tenant are recognized. Set exactly one of `header`, `api_key_sha256`,

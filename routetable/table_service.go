@@ -11,7 +11,8 @@ type Service struct {
 	Name string
 	Spec *Upstream // the upstream as written
 
-	Endpoints []Address // in the order of the file
+	Endpoints       []Address // in the order of the file
+	endpointRegions endpointRegions
 
 	Protocol Protocol // protocol to the endpoints
 

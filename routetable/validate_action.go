@@ -15,7 +15,8 @@ func (v *validator) action(r *Route) {
 	v.rateLimits(r)
 	v.gather(r)
 	v.split(r.Split)
-	proxied := r.Upstream != "" || r.Split != nil
+	v.tenantUpstreams(r)
+	proxied := r.forwards()
 	v.atMostOne("", choice{"mirror", r.Mirror != nil}, choice{"mirrors", r.Mirrors != nil})
 	if !v.Bounded("mirrors", len(r.Mirrors)) {
 		return

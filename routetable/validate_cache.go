@@ -13,7 +13,7 @@ func (v *validator) cache(r *Route) {
 	if r.Cache == nil {
 		return
 	}
-	if r.Upstream == "" && len(r.Split) == 0 {
+	if !r.forwards() {
 		v.errorf("cache", "needs upstream or split, because only the responses of upstreams are stored")
 	}
 	isClaim := func(s string) bool { return strings.HasPrefix(s, cachespec.PerClaim+":") }

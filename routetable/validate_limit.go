@@ -140,6 +140,7 @@ func (v *validator) tenant(t *Tenant) {
 	if t.Plan != "" {
 		v.plan("plan", t.Plan)
 	}
+	v.placement(t)
 	if t.Limits != nil {
 		v.rate("limits.", t.Limits.Rate, t.Limits.Burst, t.Limits.Concurrency)
 		v.monthlyBurst("limits.burst", t.Limits.Burst, t.HasMonthlyRate())

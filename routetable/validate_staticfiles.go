@@ -7,7 +7,7 @@ func (v *validator) files(r *Route) {
 	if r.Files == nil {
 		return
 	}
-	switch isProxied := r.Upstream != "" || r.Split != nil; {
+	switch isProxied := r.forwards(); {
 	case r.Files.PassMissing && !isProxied:
 		v.errorf("files.pass_missing", "needs upstream or split, which gets the requests for missing files")
 	case !r.Files.PassMissing && isProxied:
@@ -26,7 +26,7 @@ func (v *validator) files(r *Route) {
 func (v *validator) accelRedirect(r *Route) {
 	switch {
 	case r.AccelRedirect == nil:
-	case r.Upstream == "" && len(r.Split) == 0:
+	case !r.forwards():
 		v.errorf("accel_redirect", "needs upstream or split, whose responses name the files")
 	case r.Cache != nil:
 		v.errorf(

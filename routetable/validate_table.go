@@ -31,6 +31,9 @@ func (v *validator) references(all Objects) {
 		for j, s := range r.Split {
 			upstream(fmt.Sprintf("split[%d].upstream", j), s.Upstream)
 		}
+		for field, name := range r.tenantUpstreams() {
+			upstream(field, name)
+		}
 		for j, m := range r.mirrors() {
 			upstream(r.mirrorField(j)+".upstream", m.Upstream)
 		}
@@ -99,13 +102,18 @@ func (v *validator) routeTimeouts(all Objects) {
 
 // upstreams returns the names of the upstreams that respond to the route's requests.
 func (r *Route) upstreams() []string {
-	if r.Upstream != "" {
-		return []string{r.Upstream}
-	}
 	var all []string
+	if r.Upstream != "" {
+		all = append(all, r.Upstream)
+	}
 	for _, s := range r.Split {
 		if s.Upstream != "" {
 			all = append(all, s.Upstream)
+		}
+	}
+	for _, name := range r.tenantUpstreams() {
+		if !slices.Contains(all, name) {
+			all = append(all, name)
 		}
 	}
 	return all

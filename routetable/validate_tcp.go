@@ -50,6 +50,9 @@ func (r *Route) allUpstreams() iter.Seq2[string, string] {
 		for i := range r.Split {
 			more = more && yield(check.Element("split", i)+".upstream", r.Split[i].Upstream)
 		}
+		for field, name := range r.tenantUpstreams() {
+			more = more && yield(field, name)
+		}
 		for i, m := range r.mirrors() {
 			more = more && yield(r.mirrorField(i)+".upstream", m.Upstream)
 		}

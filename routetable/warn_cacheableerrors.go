@@ -33,7 +33,7 @@ func (v *validator) cacheableErrors(r *Route) {
 			)
 		}
 	}
-	if r.Upstream != "" {
+	if r.Upstream != "" || r.RoutesByTenant() {
 		inspect("", nil)
 	}
 	for i := range r.Split {

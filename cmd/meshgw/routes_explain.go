@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -17,19 +18,24 @@ func explainCommand() *cobra.Command {
 		Short: "Show which route matches a request, and why",
 		Long: `explain also lists routes that almost match. It exits with 1 if no route matches. With
 --mesh it queries all nodes, and also exits with 1 if their results differ or a node
-does not respond.`,
+does not respond.
+
+With --tenant it shows the tenant's upstream and regions, or why the route rejects the
+tenant. It exits with 1 if there is no such tenant.`,
 		Example: `  meshgw routes explain GET http://api.example.com/v1/orders -H "x-beta: 1"
   meshgw routes explain GET http://api.example.com/v1/orders --mesh
-  meshgw routes explain GET /v1/orders --client 192.0.2.7`,
+  meshgw routes explain GET /v1/orders --client 192.0.2.7
+  meshgw routes explain GET /v1/orders --tenant acme --mesh`,
 		Args: cobra.ExactArgs(2),
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	headers := cmd.Flags().StringArrayP("header", "H", nil, "request header, as `\"NAME: VALUE\"`; may be repeated")
 	from := cmd.Flags().String("client", "",
 		"client `ADDRESS`, for routes that match on client_ip, and to decide during a trial which route table serves the request")
+	tenant := cmd.Flags().String("tenant", "", "`NAME` of the request's tenant, which can choose the upstream")
 	mesh := cmd.Flags().Bool("mesh", false, "query all nodes")
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		q := api.ExplainRequest{Method: args[0], URL: args[1], Headers: *headers, Client: *from}
+		q := api.ExplainRequest{Method: args[0], URL: args[1], Headers: *headers, Client: *from, Tenant: *tenant}
 		if *mesh {
 			return explainEverywhere(cmd.Context(), cmd.OutOrStdout(), client, q, output.value)
 		}
@@ -37,11 +43,14 @@ does not respond.`,
 		if err != nil {
 			return err
 		}
+		if q.Tenant != "" && e.Tenant == nil {
+			return errors.New("--tenant: the node runs meshgw 0.8.0 or older, which ignores cells and regions")
+		}
 		err = show(cmd.OutOrStdout(), output.value, e, func(w io.Writer, e api.Explanation) error {
 			printExplanation(w, e, []string{e.Node})
 			return nil
 		})
-		return failIf(e.Route == "", err)
+		return failIf(findsNothing(e), err)
 	})
 }
 
@@ -56,9 +65,13 @@ func explainEverywhere(
 	if err != nil {
 		return err
 	}
-	none := func(e api.Explanation) bool { return e.Route == "" }
-	hasFailed := !all.Agree || len(all.Unanswered) > 0 || slices.ContainsFunc(all.Answers, none)
+	hasFailed := !all.Agree || len(all.Unanswered) > 0 || slices.ContainsFunc(all.Answers, findsNothing)
 	return failIf(hasFailed, show(w, format, all, printExplanations))
+}
+
+// findsNothing reports whether no route matches, or the tenant does not exist.
+func findsNothing(e api.Explanation) bool {
+	return e.Route == "" || (e.Tenant != nil && e.Tenant.Unknown)
 }
 
 // printExplanations prints each different result once, with the nodes that returned it.
@@ -94,6 +107,9 @@ func printExplanation(w io.Writer, e api.Explanation, nodes []string) {
 	if e.Upstream != "" {
 		printf(w, "upstream %s\n", e.Upstream)
 	}
+	if e.Tenant != nil {
+		printExplainedTenant(w, e.Tenant)
+	}
 	for _, n := range e.Near {
 		printf(w, "almost: %s: %s\n", n.Route, nearbyReason(e.Route, n))
 	}
@@ -101,6 +117,21 @@ func printExplanation(w io.Writer, e api.Explanation, nodes []string) {
 		printf(w, "%s\n", explainedTrialText(e.Trial))
 	}
 	printf(w, "node %s, version %d %s\n", strings.Join(nodes, ", "), e.Version, short(e.Digest))
+}
+
+func printExplainedTenant(w io.Writer, t *api.ExplainedTenant) {
+	if t.Unknown {
+		printf(w, "there is no tenant %s\n", t.Name)
+		return
+	}
+	regions := "all regions"
+	if len(t.Regions) > 0 {
+		regions = "only the regions " + strings.Join(t.Regions, ",")
+	}
+	printf(w, "tenant %s: plan %s, cell %s, %s\n", t.Name, orDash(t.Plan), orDash(t.Cell), regions)
+	if t.Status != 0 {
+		printf(w, "the tenant gets %d, because %s\n", t.Status, t.Why)
+	}
 }
 
 // nearbyReason says why the request goes to the route winner, or to none, and not to n.

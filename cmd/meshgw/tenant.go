@@ -47,34 +47,44 @@ shown again.`,
 	cmd.Flags().StringVar(&ask.Priority, "priority", "",
 		"priority for load shedding: critical, high, normal or low (default: the route's priority)")
 	billingDay := addBillingDayFlag(cmd)
+	cmd.Flags().StringVar(&ask.Cell, "cell", "", "`NAME` of the cell, which routes map to an upstream")
+	regions := addRegionsFlag(cmd)
 	addKeyFlags(cmd, &ask.Key, "key-name")
 	create := func(client *api.Client, args []string, o api.TenantOptions) (api.TenantChange, error) {
 		if err := checkKeyFlags(cmd); err != nil {
 			return api.TenantChange{}, err
 		}
 		ask.BillingDay = billingDay()
+		ask.Regions = regions()
 		return client.CreateTenant(cmd.Context(), args[0], ask, o)
 	}
 	return withTenantChange(cmd, create, func(c api.TenantChange) {
-		printf(cmd.ErrOrStderr(), "created tenant %s with the plan %s\n", c.Tenant.Name, c.Tenant.Plan)
+		printf(cmd.ErrOrStderr(), "created tenant %s with %s\n", c.Tenant.Name, describeSettings(c.Tenant))
 		printNewKey(cmd, c)
 	})
 }
 
 func tenantPutCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "put NAME",
-		Short:   "Create a tenant, or change its plan, priority or billing day",
-		Example: "  meshgw tenant put acme --plan pro\n  meshgw tenant put acme --priority high",
-		Args:    cobra.ExactArgs(1),
+		Use:   "put NAME",
+		Short: "Create a tenant, or change its plan, cell or other settings",
+		Example: `  meshgw tenant put acme --plan pro
+  meshgw tenant put acme --priority high
+  meshgw tenant put acme --cell c2 --regions eu,uk --wait all`,
+		Args: cobra.ExactArgs(1),
 	}
 	plan := cmd.Flags().String("plan", "", "name of the plan, which a new tenant needs")
 	priority := cmd.Flags().String("priority", "",
 		"priority for load shedding: critical, high, normal, low, or '' for the route's priority")
 	billingDay := addBillingDayFlag(cmd)
+	cell := cmd.Flags().String("cell", "", "`NAME` of the cell, which routes map to an upstream, or '' for none")
+	regions := addRegionsFlag(cmd)
 	ifExists := cmd.Flags().Bool("if-exists", false, "fail instead of creating the tenant")
 	put := func(client *api.Client, args []string, o api.TenantOptions) (api.TenantChange, error) {
-		ask := api.TenantRequest{Plan: *plan, BillingDay: billingDay(), IfExists: *ifExists}
+		ask := api.TenantRequest{Plan: *plan, BillingDay: billingDay(), Regions: regions(), IfExists: *ifExists}
+		if cmd.Flags().Changed("cell") {
+			ask.Cell = cell
+		}
 		if cmd.Flags().Changed("priority") {
 			ask.Priority = priority
 		}
@@ -82,11 +92,42 @@ func tenantPutCommand() *cobra.Command {
 	}
 	return withTenantChange(cmd, put, func(c api.TenantChange) {
 		if c.Created {
-			printf(cmd.OutOrStdout(), "created tenant %s with the plan %s\n", c.Tenant.Name, c.Tenant.Plan)
+			printf(cmd.OutOrStdout(), "created tenant %s with %s\n", c.Tenant.Name, describeSettings(c.Tenant))
 		} else {
-			printf(cmd.OutOrStdout(), "tenant %s has the plan %s\n", c.Tenant.Name, c.Tenant.Plan)
+			printf(cmd.OutOrStdout(), "tenant %s has %s\n", c.Tenant.Name, describeSettings(c.Tenant))
 		}
 	})
+}
+
+// describeSettings returns a text such as "the plan pro, the cell c1 and the regions eu,uk".
+func describeSettings(t api.Tenant) string {
+	plan := "the plan " + t.Plan
+	regions := "the regions " + strings.Join(t.Regions, ",")
+	switch {
+	case t.Cell != "" && len(t.Regions) > 0:
+		return plan + ", the cell " + t.Cell + " and " + regions
+	case t.Cell != "":
+		return plan + " and the cell " + t.Cell
+	case len(t.Regions) > 0:
+		return plan + " and " + regions
+	}
+	return plan
+}
+
+// addRegionsFlag returns a function that returns the value of the flag, or nil if the flag is not set.
+func addRegionsFlag(cmd *cobra.Command) func() *[]string {
+	regions := cmd.Flags().StringSlice("regions", nil,
+		"the only `REGIONS` whose endpoints get the tenant's requests, separated by commas, or '' for all")
+	return func() *[]string {
+		if !cmd.Flags().Changed("regions") {
+			return nil
+		}
+		names := []string{} // null would keep the tenant's regions
+		for _, name := range *regions {
+			names = append(names, strings.TrimSpace(name))
+		}
+		return &names
+	}
 }
 
 // addBillingDayFlag returns a function that returns the value of the flag, or nil if the flag is not set.
@@ -207,8 +248,17 @@ func printTenant(w io.Writer, tenant api.Tenant) error {
 	if err := printTenants(w, []api.Tenant{tenant}); err != nil {
 		return err
 	}
+	if tenant.BillingDay != 0 || tenant.Cell != "" || len(tenant.Regions) > 0 {
+		printf(w, "\n")
+	}
 	if tenant.BillingDay != 0 {
-		printf(w, "\nbilling day: %d\n", tenant.BillingDay)
+		printf(w, "billing day: %d\n", tenant.BillingDay)
+	}
+	if tenant.Cell != "" {
+		printf(w, "cell: %s\n", tenant.Cell)
+	}
+	if len(tenant.Regions) > 0 {
+		printf(w, "regions: %s\n", strings.Join(tenant.Regions, ","))
 	}
 	if len(tenant.Keys) == 0 {
 		return nil
@@ -238,6 +288,7 @@ func tenantListCommand() *cobra.Command {
 	}
 	query := api.TenantQuery{Limit: api.MaxTenantBatch}
 	cmd.Flags().StringVar(&query.Plan, "plan", "", "list only the tenants with this plan")
+	cmd.Flags().StringVar(&query.Cell, "cell", "", "list only the tenants in the cell with this `NAME`")
 	output := addOutputFlag(cmd, "text", "json")
 	return withClient(cmd, func(client *api.Client, args []string) error {
 		query.Search = strings.Join(args, "")

@@ -26,11 +26,13 @@ func tenantImportCommand() *cobra.Command {
 		Short: "Import tenants from an export, a CSV file or the route table",
 		Long: `FILE has the format of 'meshgw tenant export', or is a CSV file with one row for each
 key. - is standard input. A CSV file has the column tenant, and any of plan, priority,
-billing_day, suspended, key, sha256, key_name, created, expires and revoked.
+billing_day, cell, regions, suspended, key, sha256, key_name, created, expires and
+revoked.
 
 The import creates the missing tenants, sets plans, priorities and billing days,
 suspends tenants, adds keys and revocations, and shortens expiries. It removes no tenant,
-ends no suspension, extends no expiry, and skips revoked keys. It is safe to repeat.
+ends no suspension, extends no expiry, and skips revoked keys. It sets a cell or regions
+only for a tenant that has never had them. It is safe to repeat.
 Standard error lists each kind of change, and everything that was not applied.
 
 With --from-routes, the arguments are tenants of the route table, which are copied with

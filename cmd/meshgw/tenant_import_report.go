@@ -67,6 +67,13 @@ var effectWordings = map[string]effectWording{
 	api.ImportExpiryShortened: {"shortened the expiry of", "shorten the expiry of", "key", ""},
 
 	api.ImportBillingDayChanged: {"changed the billing day of", "change the billing day of", "tenant", ""},
+	api.ImportCellSet:           {"set the cell of", "set the cell of", "tenant", ""},
+	api.ImportRegionsSet:        {"set the regions of", "set the regions of", "tenant", ""},
+
+	api.ImportCellKept: {"kept the cell of", "keep the cell of", "tenant", "only 'meshgw tenant put' moves a tenant"},
+	api.ImportRegionsKept: {
+		"kept the regions of", "keep the regions of", "tenant", "only 'meshgw tenant put' changes regions",
+	},
 
 	api.ImportKeyRenamed:  {"renamed", "rename", "key", "another key of the tenant has the name"},
 	api.ImportKeyNameKept: {"kept the name of", "keep the name of", "key", "an import renames no stored key"},

@@ -10,6 +10,21 @@ import (
 // Admit decides whether the request may continue: by load, by the state of its rule, by client and
 // by size of the body.
 func (a *Access) Admit(x *exchange.Exchange) bool {
+	isAdmitted := a.checkRequest(x)
+	keepInRegions(x, x.Tenant) // after a rejection too, because an upstream may supply the error page
+	if !isAdmitted || x.Preflight {
+		return isAdmitted
+	}
+	if _, ok := x.Rule.TargetFor(x.Tenant); !ok {
+		return x.Result.Reject(problem.Error{
+			Code:   problem.NoUpstreamForTenant,
+			Detail: "The route has no upstream for this tenant.",
+		})
+	}
+	return true
+}
+
+func (a *Access) checkRequest(x *exchange.Exchange) bool {
 	r := x.Rule
 	tenantFromHeader(x)
 	switch {

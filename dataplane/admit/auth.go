@@ -71,6 +71,9 @@ func (an *Authentication) checkMethods(x *exchange.Exchange, access *Access) (ad
 		earlier := len(x.AuthUpstreamFields)
 		tenant := x.Tenant
 		r := an.check(x, &a.Methods[i], access)
+		if x.Tenant != tenant {
+			keepInRegions(x, x.Tenant) // a later method may replace the tenant
+		}
 		if r == nil && needsOneTenant {
 			r = twoTenants(tenant, x.Tenant)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/message"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -11,6 +12,14 @@ import (
 // tenantsOf returns the tenants that the route of the request recognizes.
 func tenantsOf(x *exchange.Exchange) routetable.RouteTenants {
 	return x.Rule.Table.Compiled.TenantsOf(x.Rule.Rule)
+}
+
+// keepInRegions restricts the request to the regions of a tenant, which may be nil. Restrictions add up, so a request
+// also obeys its parent's tenant, and every tenant whose credentials it has.
+func keepInRegions(x *exchange.Exchange, t *live.Tenant) {
+	if t != nil {
+		x.Regions = x.Regions.Intersect(t.Regions)
+	}
 }
 
 // tenantFromHeader sets the tenant from a header, which only trusted proxies may send. Credentials

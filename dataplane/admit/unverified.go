@@ -54,6 +54,7 @@ func (a *Access) acceptsFurther(x *exchange.Exchange, m *live.AuthMethod) bool {
 	if refusal != nil || twoTenants(x.Tenant, tenant) != nil {
 		return false
 	}
+	keepInRegions(x, tenant)
 	mayBeSuspended := tenant != nil && tenant.IsStored() && a.isIncomplete()
 	return !mayBeSuspended
 }

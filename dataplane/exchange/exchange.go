@@ -124,6 +124,8 @@ type Decision struct {
 	InterceptedCORS *routetable.CORSRule
 	Priority        failover.Priority
 	Tenant          *live.Tenant // nil = unknown
+	// Regions are the only regions whose endpoints may receive any part of the request.
+	Regions routetable.RegionSet
 	// APIKey names the stored key that has identified Tenant, or the expired key for which the request was rejected.
 	APIKey credentials.KeyLabel
 	// StickyEndpoint is the endpoint that the client's cookie or session id names, or nil.

@@ -35,6 +35,10 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 		fw.excusePauses(x)
 		begun = time.Now()
 	}
+	if !mayReceive(x, x.Target.Upstream, e) {
+		x.Attempt.End(begun)
+		return &attemptError{Error: outsideRegions()}
+	}
 	if foreign {
 		u.Shared.Traffic.ForwardedServed.Add(1)
 	}

@@ -313,7 +313,7 @@ func remoteTimeout(x *exchange.Exchange) *attemptError {
 	if problem.ParseCode(code) != problem.UpstreamTimeout {
 		return nil
 	}
-	if !x.Target.Upstream.RegionPlan.Load().HasAvailableOutside(region) {
+	if !hasRegionBesides(x, region) {
 		return nil
 	}
 	f := responseTimedOut.error("")

@@ -56,9 +56,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 		x.Rule.Redirect != nil {
 		return true
 	}
-	if x.Target == nil {
-		x.Target = x.Rule.ChooseTarget()
-	}
+	setTarget(x)
 	if x.Upgrade != nil {
 		fw.awaitFirstCheck(x)
 	}
@@ -81,6 +79,9 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	}
 	fw.Regions.Wake(u)
 	fw.chooseSticky(x)
+	if !x.Target.Upstream.ServesRegions(x.Regions) {
+		return x.Result.Reject(outsideRegions()) // at once, because neither a wait nor a start would help
+	}
 	x.Attempt.Timeout = x.ResponseTimeout()
 	if x.Forwarded == nil {
 		u.Shared.Traffic.FromClients[x.Priority].Add(1)

@@ -34,6 +34,9 @@ func (fw *Forwarder) mirror(x *exchange.Exchange) {
 		x.AuthenticatesConn() {
 		return
 	}
+	if x.Regions.IsRestricted() || x.Rule.FollowsCell(x.TenantRule()) {
+		return // a mirror is neither the tenant's upstream, nor necessarily in its regions
+	}
 	for m := x.Rule.Mirror; m != nil; m = m.Next {
 		if float64(fw.random()>>11)/(1<<53)*100 < m.Percent {
 			fw.copyFor(m.Upstream, x)

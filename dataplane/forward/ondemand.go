@@ -16,7 +16,7 @@ import (
 // awaitFirst is awaitStart for a request that has found no endpoint to begin with. If it returns nil, it has rejected the
 // request.
 func (fw *Forwarder) awaitFirst(x *exchange.Exchange) *endpoint.Endpoint {
-	f := &attemptError{Error: noEndpoint(x.Target.Upstream)}
+	f := &attemptError{Error: noEndpointFor(x)}
 	e := fw.awaitStart(x, f)
 	if e == nil {
 		x.Result.Reject(f.Error)
@@ -36,6 +36,9 @@ func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *attemptError) *endpoint
 	}
 	if !f.foundNone() || x.Forwarded != nil || x.Attempt.Upload != nil {
 		return nil
+	}
+	if u := x.Target.Upstream; x.Regions.IsRestricted() && runsOnlyElsewhere(x, u) {
+		return nil // a wait would close the gate for the requests that the upstream can serve
 	}
 	return fw.awaitEndpoint(x, f, x.Target.Upstream.OnDemand.Wait)
 }
@@ -75,7 +78,7 @@ func (fw *Forwarder) awaitEndpoint(x *exchange.Exchange, f *attemptError, wait t
 			return e
 		}
 		if u := x.Target.Upstream; u.OnDemand == nil && u.RestartWait == 0 {
-			f.Error = noEndpoint(x.Target.Upstream)
+			f.Error = noEndpointFor(x)
 			return nil
 		}
 	}

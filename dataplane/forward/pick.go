@@ -38,9 +38,12 @@ func (fw *Forwarder) pick(x *exchange.Exchange, now time.Time) (*endpoint.Endpoi
 	}
 	var e *endpoint.Endpoint
 	if len(x.Scratch.Tried) == 0 {
-		e = plan.PickToTestRegion(now, key, clientHash(x.Client))
+		e = plan.PickToTestWithin(x.Regions, now, key, clientHash(x.Client))
 	}
 	x.Attempt.TestsRegion = e != nil
+	if e == nil && x.Regions.IsRestricted() {
+		return fw.pickWithin(x, "", now)
+	}
 	if e == nil {
 		e = plan.Pick(now, key, tried)
 	}
@@ -82,7 +85,8 @@ func pickForProbe(x *exchange.Exchange, now time.Time) *endpoint.Endpoint {
 		if !isReachedDirectly || e.Unusable != "" || e.Address.Weight <= 0 {
 			continue
 		}
-		if plan.IsPassedOver(e.State.Region()) && !u.IsIdleBackup(e) && e.State.ClaimRequestProbe(now) {
+		needsProbe := plan.IsPassedOver(e.State.Region()) && !u.IsIdleBackup(e)
+		if needsProbe && mayReceive(x, u, e) && e.State.ClaimRequestProbe(now) {
 			return e
 		}
 	}
@@ -93,6 +97,9 @@ func pickForProbe(x *exchange.Exchange, now time.Time) *endpoint.Endpoint {
 func (fw *Forwarder) pickForUnsent(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
 	u := x.Target.Upstream
 	now := time.Now()
+	if x.Regions.IsRestricted() {
+		return fw.pickUnsentWithin(x, f, now)
+	}
 	if f.unreachableRegion != "" {
 		if e := u.RegionPlan.Load().PickOutside(f.unreachableRegion, now, fw.hashKey(x), excluded(x)); e != nil {
 			return e
@@ -125,7 +132,7 @@ func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *attemptError) (*endpo
 	u := x.Target.Upstream
 	now := time.Now()
 	if f.outcome == failover.TimedOut && f.unreachableRegion != "" {
-		if e := u.RegionPlan.Load().PickOutside(f.unreachableRegion, now, fw.hashKey(x), excluded(x)); e != nil {
+		if e := fw.pickOutside(x, f.unreachableRegion, now); e != nil {
 			return e, nil
 		}
 	}
@@ -153,7 +160,7 @@ func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *attemptError) (*endpo
 		e = u.EndpointOf[picked]
 	}
 	if x.Forwarded == nil && x.Attempt.Count-x.Attempt.Unsent+1 >= x.Target.Retries.Attempts {
-		if other := u.RegionPlan.Load().PickOtherRegion(now, fw.hashKey(x), excluded(x)); other != nil {
+		if other := fw.pickOutside(x, first.State.Region(), now); other != nil {
 			return other, nil
 		}
 	}

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -40,7 +41,9 @@ func (fw *Forwarder) mayAwaitRestart(x *exchange.Exchange) bool {
 	}
 	return slices.ContainsFunc(u.Service.Endpoints, func(a routetable.Address) bool {
 		isLocal := a.Region == "" || a.Region == fw.Endpoints.Region
-		return a.Weight > 0 && (isLocal || (u.Direct && u.Failover))
+		isProbed := isLocal || (u.Direct && u.Failover)
+		isAllowed := x.Regions.Allows(cmp.Or(a.Region, fw.Endpoints.Region))
+		return a.Weight > 0 && isProbed && isAllowed
 	})
 }
 

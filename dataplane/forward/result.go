@@ -22,7 +22,7 @@ func recordResult(x *exchange.Exchange, now time.Time, e, next *endpoint.Endpoin
 	}
 	isServed := r == failover.ResultServed || r == failover.ResultSlow
 	x.Attempt.AwaitsStatus = isServed && x.GRPC && x.Result.GRPCStatus == grpc.Unset
-	isMovable := x.Forwarded == nil && x.StickyEndpoint == nil
+	isMovable := x.Forwarded == nil && x.StickyEndpoint == nil && !x.Regions.IsRestricted()
 	x.Target.Upstream.RecordResult(now, e, clientHash(x.Client), r, isMovable)
 }
 

@@ -26,7 +26,7 @@ func (fw *Forwarder) admit(x *exchange.Exchange, e *endpoint.Endpoint, now time.
 	}
 	plan := x.Target.Upstream.RegionPlan.Load()
 	chosen := plan.RegionOf(e)
-	if chosen == nil || !chosen.Gate.GetsMoved {
+	if chosen == nil || !chosen.Gate.GetsMoved || isSentAbroad(x, plan, chosen) {
 		return admission{endpoint: e}
 	}
 	rank := rankOf(x, e)
@@ -50,7 +50,8 @@ func (fw *Forwarder) divert(
 		for i := range plan.Regions {
 			r := &plan.Regions[i]
 			isInUse := r.Available || plan.Share(i) > 0
-			if r == full || !isInUse || r.Judgement.Fault != fault {
+			isCandidate := r != full && isInUse && x.Regions.Allows(r.Region)
+			if !isCandidate || r.Judgement.Fault != fault {
 				continue
 			}
 			if a := fw.admitIn(x, r, now); a.endpoint != nil {

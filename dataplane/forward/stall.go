@@ -102,5 +102,5 @@ func hasAlternative(x *exchange.Exchange) bool {
 	if isAtStickyEndpoint && !e.State.FailsChecks() {
 		return false
 	}
-	return x.Target.Upstream.HasUsable(x.Scratch.Tried, x.Forwarded != nil)
+	return hasUsable(x, x.Scratch.Tried)
 }

@@ -16,13 +16,13 @@ import (
 // end no session.
 
 // chooseSticky finds the endpoint of the client's session, which also decides between the upstreams of a split. For a
-// forwarded request, the other gateway has chosen the upstream.
+// forwarded request, the other gateway has chosen the upstream. No session overrules the upstream of a tenant.
 func (fw *Forwarder) chooseSticky(x *exchange.Exchange) {
-	if x.Forwarded != nil {
+	if own, _ := x.Rule.TargetFor(x.Tenant); own != nil || x.Forwarded != nil {
 		x.StickyEndpoint = fw.sessionEndpoint(x, x.Target.Upstream)
 		return
 	}
-	for _, t := range x.Rule.Targets {
+	for _, t := range x.Rule.SessionTargets() {
 		if e := fw.sessionEndpoint(x, t.Upstream); e != nil {
 			x.Target = t
 			x.StickyEndpoint = e
@@ -31,7 +31,7 @@ func (fw *Forwarder) chooseSticky(x *exchange.Exchange) {
 	}
 }
 
-// sessionEndpoint returns the endpoint of u that the request names, or nil.
+// sessionEndpoint returns the endpoint of u that the request names and may use, or nil.
 func (fw *Forwarder) sessionEndpoint(x *exchange.Exchange, u *live.Upstream) *endpoint.Endpoint {
 	if u.Sticky == nil {
 		return nil
@@ -44,7 +44,10 @@ func (fw *Forwarder) sessionEndpoint(x *exchange.Exchange, u *live.Upstream) *en
 	if name != nil {
 		x.SessionHeader = u.Sticky.Header
 	}
-	return cookies.Find(name)
+	if e := cookies.Find(name); e != nil && mayReceive(x, u, e) {
+		return e
+	}
+	return nil
 }
 
 // endpointOfCookies returns the endpoint that the client's cookies name, or nil. A client has several cookies after their
@@ -53,7 +56,7 @@ func endpointOfCookies(x *exchange.Exchange, u *live.Upstream, cookies *live.Sti
 	for _, name := range cookies.Names {
 		for value := range x.StickyCookies(name) {
 			e := cookies.Find(value)
-			if e == nil {
+			if e == nil || !mayReceive(x, u, e) {
 				continue
 			}
 			works := !e.Address.IsDrained() && !e.State.FailsChecks() && e.State.AcceptsConnections()
@@ -75,8 +78,8 @@ func (fw *Forwarder) pickSticky(x *exchange.Exchange) *endpoint.Endpoint {
 		e = x.Private.EndpointOf(u)
 	}
 	switch {
-	case e == nil, slices.Contains(x.Scratch.Tried, e.State), !keepsSessions(x, e):
-	case e.Local, u.Direct:
+	case e == nil, !mayReceive(x, u, e), slices.Contains(x.Scratch.Tried, e.State), !keepsSessions(x, e):
+	case e.Local, u.Direct && x.Forwarded == nil:
 		if e.Unusable == "" && e.State.AcceptsConnections() {
 			return e
 		}
@@ -98,7 +101,7 @@ func keepsSessions(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 	if e.Address.IsDrained() || u.IsIdleBackup(e) {
 		return false
 	}
-	return !e.State.FailsChecks() || !u.HasUsable(nil, x.Forwarded != nil)
+	return !e.State.FailsChecks() || !hasUsable(x, nil)
 }
 
 // staysInSession reports whether the attempt that failed with f was meant for the endpoint of the client's session, and

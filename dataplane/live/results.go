@@ -8,6 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // regionResults is what the results of real requests say about an upstream in one region.
@@ -51,6 +52,13 @@ func (u *Upstream) RecordResult(now time.Time, e *endpoint.Endpoint, client uint
 // PickToTestRegion returns an endpoint or a gateway of a failing region, if this request should test that region. The
 // result is nil for nearly all requests. client is the hash of the client's address.
 func (p *RegionPlan) PickToTestRegion(now time.Time, key, client uint64) *endpoint.Endpoint {
+	return p.PickToTestWithin(routetable.RegionSet{}, now, key, client)
+}
+
+// PickToTestWithin is like PickToTestRegion, but tests only the allowed regions.
+func (p *RegionPlan) PickToTestWithin(
+	allowed routetable.RegionSet, now time.Time, key, client uint64,
+) *endpoint.Endpoint {
 	if p.steady {
 		return nil
 	}
@@ -59,7 +67,7 @@ func (p *RegionPlan) PickToTestRegion(now time.Time, key, client uint64) *endpoi
 		// The errors of its tests would make a follower an active node that has no verdict, and so a vote against it.
 		isFollower := i == 0 && r.ownJudgement.Fault == failover.NoFault
 		needsTest := move.Probe && r.results != nil && !isFollower
-		if needsTest && !p.isHopeless(client) && r.results.judge.ClaimProbe(now) {
+		if needsTest && allowed.Allows(r.Region) && !p.isHopeless(client) && r.results.judge.ClaimProbe(now) {
 			return r.Pick(now, key, nil)
 		}
 	}

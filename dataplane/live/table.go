@@ -52,7 +52,7 @@ type Rule struct {
 	Unservable       string         // why the rule cannot be served; empty = it can
 	ReplacedHeaders  GatewayHeaders // headers set by the gateway that request_headers of the rule replace
 	Targets          []*Target
-	shares           []*Target       // Targets, and those without an upstream
+	shares           []*Target       // the targets of upstream or split, and those without an upstream
 	Mirror           *Mirror         // nil if there is none
 	NoUpstreamSeries *metrics.Series // metrics of responses without an upstream
 	Traffic          *telemetry.Series
@@ -260,11 +260,11 @@ func (b *Builder) newRule(r *routetable.Rule, p *Table) *Rule {
 			Latency:  u.Shared.latencies.of(r.Name),
 		})
 	}
-	live.shares = slices.Clone(live.Targets)
+	live.shares = slices.Clone(live.Targets[:len(r.SplitTargets())])
 	for _, answer := range r.Answers {
 		live.shares = append(live.shares, &Target{weight: answer.Weight})
 	}
-	for i, target := range slices.Concat(r.Targets, r.Answers) {
+	for i, target := range slices.Concat(r.SplitTargets(), r.Answers) {
 		if target.Rule != nil {
 			own := *live
 			own.Rule = target.Rule
@@ -311,7 +311,29 @@ func (p *Table) Sweep(now time.Time) {
 	}
 }
 
-// ChooseTarget picks one of the rule's targets by weight. If it has no Upstream, its Rule has the response.
+// TargetFor returns the target that the cell or the plan of a tenant chooses, or nil if ChooseTarget decides. ok is false
+// if the rule has no upstream for the tenant. t may be nil.
+func (r *Rule) TargetFor(t *Tenant) (target *Target, ok bool) {
+	var rule *routetable.TenantRule
+	if t != nil {
+		rule = t.TenantRule
+	}
+	i, ok := r.TargetIndexFor(rule)
+	if i < 0 {
+		return nil, ok
+	}
+	return r.Targets[i], true
+}
+
+// SessionTargets returns the targets between which a sticky session decides, which are those of upstream or split.
+func (r *Rule) SessionTargets() []*Target {
+	if r.Spec == nil { // a ForwardedRule
+		return r.Targets
+	}
+	return r.Targets[:len(r.SplitTargets())]
+}
+
+// ChooseTarget picks a target of upstream or split by weight. If it has no Upstream, its Rule has the response.
 func (r *Rule) ChooseTarget() *Target {
 	if len(r.shares) == 1 {
 		return r.shares[0]

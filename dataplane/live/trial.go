@@ -52,6 +52,7 @@ func (b *Builder) buildTrial(t *TrialTable, p, old *Table) *Trial {
 		rules:          make([]atomic.Pointer[Rule], t.Table.RuleIndexLimit()),
 		UpstreamByName: map[string]*Upstream{},
 		authServices:   map[string]*AuthService{},
+		region:         b.Region,
 		stored:         b.StoredTenants,
 	}
 	live := &Trial{TrialTable: t, Live: next}
@@ -61,6 +62,7 @@ func (b *Builder) buildTrial(t *TrialTable, p, old *Table) *Trial {
 		next.UpstreamByName[u.Name] = u
 	}
 	next.addLimits(p, t.Ref)
+	next.keepPlacements(p.Compiled)
 	for _, r := range t.Table.Rules() {
 		if len(r.Auth) > 0 && live.differs(r, p) {
 			b.Rule(r, next)
@@ -68,6 +70,22 @@ func (b *Builder) buildTrial(t *TrialTable, p, old *Table) *Trial {
 	}
 	live.maintained = slices.Concat(p.Upstreams, next.Upstreams)
 	return live
+}
+
+// keepPlacements gives the tenants of a table on trial the cells and regions that they have in the table in use. A
+// tenant would otherwise write to two cells while the trial runs.
+func (p *Table) keepPlacements(inUse *routetable.Table) {
+	for i, t := range p.Tenants {
+		current := inUse.Tenant(t.Name)
+		if current == nil || (current.Cell == t.Cell && current.Regions == t.Regions) {
+			continue
+		}
+		kept := *t
+		kept.TenantRule = new(*t.TenantRule)
+		kept.Cell = current.Cell
+		kept.Regions = current.Regions
+		p.Tenants[i] = &kept
+	}
 }
 
 // differs reports whether a rule of the trial's table may get requests that p serves in another

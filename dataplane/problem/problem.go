@@ -40,6 +40,7 @@ const (
 	LoginFailed              // A login at an OpenID Connect provider could not be completed, and `detail` has the reason. The status is 400 if the browser's answer is wrong, and 403 if the provider has refused the user.
 	PlanNotAllowed           // The route's `plans` do not list the plan of the request's tenant. `meshgw tenant show` gives the plan of a stored tenant.
 	TenantSuspended          // The credentials belong to a suspended tenant. `meshgw tenant resume` ends the suspension.
+	NoUpstreamForTenant      // The route's `cell_upstreams` do not list the tenant's cell, or the route has no upstream for its plan. `meshgw routes explain --tenant` shows the reason.
 )
 
 // String returns the code as users see it; empty for NoError.
@@ -73,6 +74,7 @@ var names = [...]string{
 	LoginFailed:         "login_failed",
 	PlanNotAllowed:      "plan_not_allowed",
 	TenantSuspended:     "tenant_suspended",
+	NoUpstreamForTenant: "no_upstream_for_tenant",
 }
 
 // Status returns the default HTTP status for c. An error may have a more specific one, as 405 and
@@ -95,7 +97,7 @@ func (c Code) Status() int {
 		return 401
 	case QuotaExceeded, ConcurrencyExceeded:
 		return 429
-	case Overloaded, NoHealthyUpstream, CircuitOpen, PendingFull, Maintenance:
+	case Overloaded, NoHealthyUpstream, CircuitOpen, PendingFull, Maintenance, NoUpstreamForTenant:
 		return 503
 	case UpstreamTimeout:
 		return 504
@@ -119,7 +121,8 @@ func (c Code) GRPCStatus() grpc.Status {
 		return grpc.ResourceExhausted
 	case UpstreamTimeout:
 		return grpc.DeadlineExceeded
-	case Overloaded, NoHealthyUpstream, CircuitOpen, PendingFull, ConnectFailure, UpstreamReset, Maintenance:
+	case Overloaded, NoHealthyUpstream, CircuitOpen, PendingFull, ConnectFailure, UpstreamReset, Maintenance,
+		NoUpstreamForTenant:
 		return grpc.Unavailable
 	}
 	return grpc.Internal

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"net/textproto"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
@@ -29,6 +30,14 @@ func (r *Routes) Explain(q api.ExplainRequest) (api.Explanation, error) {
 
 // ExplainBy is Explain by another table than the one in service.
 func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.Explanation, error) {
+	e, err := r.explainMatch(table, q)
+	if err == nil && q.Tenant != "" {
+		r.explainTenant(&e, table, q.Tenant)
+	}
+	return e, err
+}
+
+func (r *Routes) explainMatch(table *routetable.Table, q api.ExplainRequest) (api.Explanation, error) {
 	request, err := requestOf(q)
 	if err != nil {
 		return api.Explanation{}, err
@@ -39,7 +48,7 @@ func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.E
 			Version:  table.Version(),
 			Digest:   table.Digest(),
 			Route:    rule.Name,
-			Upstream: upstreamsOf(rule),
+			Upstream: upstreamsOf(rule.Targets),
 			Why:      "TLS connections for the host are passed through",
 			Near:     []api.NearbyRoute{},
 		}, nil
@@ -77,7 +86,7 @@ func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.E
 			}
 			e.Why += "; it answers 400, because " + why
 		}
-		e.Upstream = upstreamsOf(hit.Rule)
+		e.Upstream = upstreamsOf(hit.Rule.Targets)
 	}
 	for _, n := range found.Near {
 		reason := cmp.Or(n.Lost, strings.Join(n.Failed, ", "))
@@ -105,10 +114,12 @@ func applyLenientReading(table *routetable.Table, request *routetable.Request, s
 	}
 }
 
-func upstreamsOf(rule *routetable.Rule) string {
+func upstreamsOf(targets []routetable.Target) string {
 	var names []string
-	for _, target := range rule.Targets {
-		names = append(names, target.Upstream.Name)
+	for _, target := range targets {
+		if !slices.Contains(names, target.Upstream.Name) {
+			names = append(names, target.Upstream.Name)
+		}
 	}
 	return strings.Join(names, ", ")
 }

@@ -3,6 +3,7 @@ package table
 import (
 	"bytes"
 	"encoding/json"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -16,7 +17,8 @@ import (
 // The removal of an API key is meant to make requests fail. A trial would take that for harm, so changes of keys are not
 // tried, and whatever lets a removed key work again says so.
 
-// onlyChangesKeys reports whether c adds or removes a tenant, or changes nothing but its API keys.
+// onlyChangesKeys reports whether c adds or removes a tenant, or changes nothing but its API keys, cell and regions.
+// A tenant must not have two cells at once, so moves are not tried either.
 func onlyChangesKeys(c replica.Change) bool {
 	if c.Kind != routetable.KindTenant {
 		return false
@@ -25,11 +27,36 @@ func onlyChangesKeys(c replica.Change) bool {
 		return true
 	}
 	withoutKeys := func(o routetable.Object) {
-		if t, ok := o.(*routetable.Tenant); ok && t.Identify != nil {
+		t, ok := o.(*routetable.Tenant)
+		if !ok {
+			return
+		}
+		t.Cell = ""
+		t.Regions = nil
+		if t.Identify != nil {
 			t.Identify.APIKeySHA256 = nil
 		}
 	}
 	return bytes.Equal(edited(c.Kind, c.Before, withoutKeys), edited(c.Kind, c.After, withoutKeys))
+}
+
+// delayedMoves warns of the tenants whose new cell or regions are part of a trial, and so do not apply yet.
+func delayedMoves(p *replica.PreparedEdit) (warnings []api.Mistake) {
+	for _, c := range p.Diff() {
+		before := tenantOf(c.Kind, c.Before)
+		after := tenantOf(c.Kind, c.After)
+		if before == nil || after == nil || len(warnings) == maxUnserved {
+			continue
+		}
+		if before.Cell != after.Cell || !reflect.DeepEqual(before.Regions, after.Regions) {
+			warnings = append(warnings, api.Mistake{
+				Warning: true,
+				Detail: "tenant " + c.Name + " keeps its cell and regions until the trial is applied: " +
+					"to move it now, apply that change by itself",
+			})
+		}
+	}
+	return warnings
 }
 
 // tenantKeys has the hashes of API keys in lower case, by tenant.

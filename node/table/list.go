@@ -106,6 +106,21 @@ func actionText(rule *routetable.Rule) string {
 }
 
 func lastActionText(rule *routetable.Rule) string {
+	var parts []string
+	if len(rule.Spec.CellUpstreams) > 0 {
+		parts = append(parts, "by cell")
+	}
+	if len(rule.Spec.PlanUpstreams) > 0 {
+		parts = append(parts, "by plan")
+	}
+	if text := commonActionText(rule); text != "" {
+		parts = append(parts, text)
+	}
+	return strings.Join(parts, ", else ")
+}
+
+// commonActionText describes the action for the tenants that have no upstream of their own. It may be empty.
+func commonActionText(rule *routetable.Rule) string {
 	switch route := rule.Spec; {
 	case route.Upstream != "":
 		return "upstream " + route.Upstream

@@ -21,6 +21,33 @@ type StoredTenants interface {
 	Clash(t *routetable.Tenant) string
 }
 
+// placedTenants is an optional interface of StoredTenants.
+type placedTenants interface {
+	// Find returns the stored tenant with a name, or nil.
+	Find(name string) *routetable.TenantRule
+	// Unserved describes up to limit cases in which a route must respond with 503 to tenants that it admits.
+	Unserved(table *routetable.Table, limit int) []string
+}
+
+// maxUnserved bounds the warnings about unserved tenants, which usually have one cause.
+const maxUnserved = 20
+
+// unservedTenants warns of the routes that have no upstream or no endpoint for some of their tenants after p.
+func (r *Routes) unservedTenants(p *replica.PreparedEdit) (warnings routetable.Problems) {
+	stored, ok := r.cfg.StoredTenants.(placedTenants)
+	next := p.Table()
+	if p.NoChange() {
+		next = r.store.Table()
+	}
+	if !ok || next == nil {
+		return nil
+	}
+	for _, text := range stored.Unserved(next, maxUnserved) {
+		warnings = append(warnings, routetable.Problem{Severity: routetable.Warning, Message: text})
+	}
+	return warnings
+}
+
 // takenTenantNames returns an error for each new tenant of a controller that has the name of a stored tenant. source is
 // as in replica.Edit.
 func (r *Routes) takenTenantNames(spec *routetable.Spec, source string) (errs routetable.Problems) {
@@ -41,11 +68,13 @@ func (r *Routes) takenTenantNames(spec *routetable.Spec, source string) (errs ro
 	return errs
 }
 
-// tenantWarnings warns of the tenants that p locks out, by a clash or by removing their plan from its last route.
+// tenantWarnings warns of the tenants that p locks out: by a clash, by removing their plan from its last route, or by
+// leaving them without an upstream.
 func (r *Routes) tenantWarnings(p *replica.PreparedEdit) (warnings routetable.Problems) {
 	if r.cfg.StoredTenants == nil {
 		return nil
 	}
+	warnings = r.unservedTenants(p)
 	var formerPlans []string
 	for _, c := range p.Diff() {
 		formerPlans = append(formerPlans, plansOf(c.Kind, c.Before)...)

@@ -40,7 +40,7 @@ func (r *Routes) TrialChanges(doc []byte, o api.ApplyOptions) ([]trial.Change, a
 	applied.DryRun = false
 	applied.Digest = r.store.Table().Digest()
 	shown := apiMistakes(warnings[:min(len(warnings), maxDiffs)])
-	applied.Warnings = slices.Concat(applied.Warnings, unrevokedKeys(p), unbilledQuotas(p), shown)
+	applied.Warnings = slices.Concat(applied.Warnings, unrevokedKeys(p), delayedMoves(p), unbilledQuotas(p), shown)
 	return trialChanges(p), applied, nil
 }
 
@@ -65,14 +65,15 @@ type Proposal struct {
 	Changes []trial.Change    // none if the table has the content already
 
 	// IsImmediate means that the change is for all clients at once, as with api.ApplyOptions.Now. Apart from
-	// settings, it only adds or removes tenants or their keys. A change that gives objects to controllers is immediate too.
+	// settings, it only adds, removes or moves tenants, or changes their keys. A change that gives objects to
+	// controllers is immediate too.
 	IsImmediate bool
 
 	Warnings []api.Mistake // what the user must know if the change begins as a trial
 
 	file    map[routetable.ID]bool // the objects that the route file has
 	isWhole bool                   // other objects are deleted
-	ofKeys  map[routetable.ID]bool // the tenants that are added or removed, or only get other keys
+	ofKeys  map[routetable.ID]bool // the tenants that are added, removed or moved, or only get other keys
 }
 
 // KeyChangesBeside returns what the proposal adds to the changes of a running trial. It returns nil unless the proposal
@@ -144,7 +145,7 @@ func (r *Routes) propose(p *replica.PreparedEdit, file *routefile.File, isWhole 
 	}
 	all.IsImmediate = p.GivesToPrograms() || !slices.ContainsFunc(all.Changes, needsTrial)
 	if !all.IsImmediate {
-		all.Warnings = slices.Concat(unrevokedKeys(p), unbilledQuotas(p))
+		all.Warnings = slices.Concat(unrevokedKeys(p), delayedMoves(p), unbilledQuotas(p))
 	}
 	return all
 }

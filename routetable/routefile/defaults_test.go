@@ -122,7 +122,7 @@ func strictRoute(t *testing.T, defaults, keys string) map[string]any {
 
 func TestEveryActionInheritsExactlyTheDefaultsThatItCanUse(t *testing.T) {
 	t.Parallel()
-	sampled := []string{"name"}
+	sampled := []string{"name", "cell_upstreams", "plan_upstreams"} // the next test has the maps, which need plans
 	for heirs, samples := range sampleDefaults() {
 		for _, sample := range samples {
 			key, _, _ := strings.Cut(sample, ":")
@@ -143,6 +143,24 @@ func TestEveryActionInheritsExactlyTheDefaultsThatItCanUse(t *testing.T) {
 		if key, _, _ := strings.Cut(f.Tag.Get("json"), ","); !slices.Contains(sampled, key) {
 			t.Errorf("sampleDefaults lacks the key %s", key)
 		}
+	}
+}
+
+func TestOnlyRoutesThatForwardInheritTheUpstreamsOfTenants(t *testing.T) {
+	t.Parallel()
+	const defaults = `plans: gold, cell_upstreams: {c1: other}, plan_upstreams: {gold: other}`
+	actions := sampleActions()
+	actions["proxy by the maps alone"] = `cache: {}`
+	for name, action := range actions {
+		got := strictRoute(t, defaults, action)
+		want := strings.HasPrefix(name, "proxy") || name == "split of responses"
+		if (got["cell_upstreams"] != nil) != want || (got["plan_upstreams"] != nil) != want {
+			t.Errorf("%s: got %v, want the maps to be inherited: %v", name, got, want)
+		}
+	}
+	got := strictRoute(t, `upstream: app, timeouts: {response: 5m}`, `plans: gold, cell_upstreams: {c1: other}`)
+	if got["upstream"] == nil || got["timeouts"] == nil {
+		t.Errorf("got %v, want the inherited upstream and timeouts beside the map", got)
 	}
 }
 

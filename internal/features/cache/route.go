@@ -81,7 +81,8 @@ func (r *route) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
 		return nil, nil // this share of the split has a response of its own
 	}
 	l := lookup{route: r, asked: httpcache.ParseRequest(x.Fields, r.settings)}
-	if l.asked.Bypass || r.cache.size == 0 || isBoundToClient(x, &l.asked) {
+	isEnabled := r.cache.size != 0 && x.Regions.Allows(x.Rule.Table.Region()) // a tenant's data stays in its regions
+	if l.asked.Bypass || !isEnabled || isBoundToClient(x, &l.asked) {
 		r.count(x, bypass)
 		return nil, bypassed{}
 	}
@@ -123,7 +124,7 @@ func isBoundToClient(x *exchange.Exchange, asked *httpcache.Request) bool {
 func needsStickyCookie(x *exchange.Exchange) bool {
 	sticky := x.Target.Upstream.Sticky
 	usesCookie := sticky != nil && sticky.Header == ""
-	return usesCookie && x.StickyEndpoint == nil && len(x.Rule.Targets) > 1
+	return usesCookie && x.StickyEndpoint == nil && len(x.Rule.TargetsFor(x.TenantRule())) > 1
 }
 
 // hasSessionID reports whether fields have the header of the upstream's sticky sessions.

@@ -13,6 +13,7 @@ type logLine struct {
 	RequestID string `json:"request_id"`
 	Route     string `json:"route"`
 	Tenant    string `json:"tenant"`
+	Upstream  string `json:"upstream"`
 	Path      string `json:"path"`
 	Via       string `json:"via"` // the node of another region that has forwarded the request
 

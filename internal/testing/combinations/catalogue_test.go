@@ -41,7 +41,7 @@ type entry struct {
 }
 
 func catalogue() []*entry {
-	return slices.Concat(matching(), actions(), guards(), authentication(), identities(), requestChanges(), responseChanges(), upstreams(), circumstances())
+	return slices.Concat(matching(), actions(), guards(), authentication(), identities(), placements(), requestChanges(), responseChanges(), upstreams(), circumstances())
 }
 
 // asTenant sends a request through a trusted proxy, which names the user's tenant.
@@ -425,7 +425,9 @@ func authentication() []*entry {
 func requestChanges() []*entry {
 	isMirrored := func(p *probe) {
 		x := p.get("private")
-		p.eventually("the mirror got no copy", func() bool { return len(p.mesh.services.callsTo(x.ID, mirror)) > 0 })
+		if p.expectsMirroring() {
+			p.eventually("the mirror got no copy", func() bool { return len(p.mesh.services.callsTo(x.ID, mirror)) > 0 })
+		}
 	}
 	gets := func(resource, target string) func(*probe) {
 		return func(p *probe) {

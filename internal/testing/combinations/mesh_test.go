@@ -34,6 +34,7 @@ const sharedObjects = `
 upstreams:
   - {name: open, endpoints: [{url: "$APP1", region: eu}], circuit_breaker: {enabled: false}}
   - {name: mirror, endpoints: [{url: "$MIRROR", region: eu}]}
+  - {name: decoy, endpoints: [{url: "$DECOY", region: eu}]}
   - {name: pages, endpoints: [{url: "$PAGES", region: eu}]}
 routes:
   - {name: open, hosts: [open.test], upstream: open}
@@ -67,7 +68,8 @@ type mesh struct {
 	provider *oidctest.Provider
 	client   *client
 
-	limits []any // the shared limits that the nodes accept
+	limits     []any // the shared limits that the nodes accept
+	knowsCells bool  // the nodes accept the cells and regions of tenants, which an older release does not
 
 	built   int    // how many combinations have got an ID
 	preview string // the header value that asks for the table on trial
@@ -114,6 +116,7 @@ func startMeshOf(t *testing.T, meshgw string, issuer *oidctest.Provider, behind 
 	m.nodes[1] = startNode(t, meshgw, dir, "us", append(args, "--join", m.nodes[0].Listen.Gossip))
 	m.putSecrets()
 	m.chooseLimits()
+	m.knowsCells = m.nodes[0].Admin.Validate(t.Context(), []byte(`tenants: [{name: a, cell: c1, identify: {mtls_san: a}}]`)) == nil
 	m.storeTenants()
 	m.nodes[0].Apply(string(m.document(nil)))
 	for _, host := range []string{"open.test", "mirror.test", "pages.test"} {
@@ -149,7 +152,11 @@ func (m *mesh) storeTenants() {
 	var batch api.TenantBatch
 	for _, user := range users() {
 		key := api.TenantKeyRecord{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("stored-key-"+user)))}
-		batch.Tenants = append(batch.Tenants, api.TenantRecord{Name: "stored-" + user, Plan: "pro", Keys: []api.TenantKeyRecord{key}})
+		tenant := api.TenantRecord{Name: "stored-" + user, Plan: "pro", Keys: []api.TenantKeyRecord{key}}
+		if m.knowsCells {
+			tenant.Cell, tenant.Regions = placementOf(user)
+		}
+		batch.Tenants = append(batch.Tenants, tenant)
 	}
 	if _, err := m.nodes[0].Admin.ImportTenants(m.t.Context(), batch, api.TenantOptions{Wait: "all"}); err != nil {
 		m.t.Fatal(err)
@@ -223,6 +230,12 @@ func (m *mesh) document(all []*combination) []byte {
 		if user != "user-eve" && m.knowsPlans() {
 			for _, tenant := range tenants[len(tenants)-2:] {
 				tenant["plan"] = "pro"
+				if cell, regions := placementOf(user); m.knowsCells {
+					tenant["cell"] = cell
+					if regions != nil {
+						tenant["regions"] = regions
+					}
+				}
 			}
 		}
 	}

@@ -32,6 +32,7 @@ func (p *probe) checkExchanges() {
 			continue
 		}
 		p.checkCalls(x)
+		p.checkPlacement(x)
 		p.checkCaching(x)
 		p.checkCORS(x)
 		for _, other := range users() {

@@ -33,7 +33,7 @@ const (
 	bob = "user-bob"
 )
 
-func users() []string { return []string{ann, bob} }
+func users() []string { return []string{ann, bob, cat} }
 
 // The kinds of services.
 const (
@@ -41,6 +41,7 @@ const (
 	mirror      = "mirror"
 	errorPages  = "error page service"
 	authService = "auth service"
+	decoy       = "upstream of other tenants"
 )
 
 // text makes a body long enough to be compressed.
@@ -79,6 +80,7 @@ func startServices(t *testing.T, issuer string) *services {
 		"$APP1", start(application, s.serveApplication), "$APP2", start(application, s.serveApplication), "$APP3", start(application, s.serveApplication),
 		"$BROKEN", start(application, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }),
 		"$MIRROR", start(mirror, func(http.ResponseWriter, *http.Request) {}),
+		"$DECOY", start(decoy, func(http.ResponseWriter, *http.Request) {}),
 		"$PAGES", start(errorPages, serveErrorPage),
 		"$AUTH", start(authService, serveAuth),
 		"$STOPPED", fmt.Sprint("http://127.0.0.1:", rig.FreePort(t)),
@@ -294,7 +296,11 @@ func writePasswords(t *testing.T, dir string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return writeFile(t, dir, "passwords", fmt.Appendf(nil, "%s:%s\n%s:%s\n", ann, hash, bob, hash))
+	var lines []byte
+	for _, user := range users() {
+		lines = fmt.Appendf(lines, "%s:%s\n", user, hash)
+	}
+	return writeFile(t, dir, "passwords", lines)
 }
 
 // writeSite returns the directory of the action files. A route that matches by a pattern has no prefix to remove, so

@@ -60,7 +60,7 @@ func TestTheExamplesOfTheGuidesWorkAsWritten(t *testing.T) {
 		"aggregation.md", "backup.md", "cache.md", "changes.md", "error-pages.md", "kong.md", "limits.md", "nginx.md",
 		"rewrites.md", "route-files.md", "routing.md", "traefik.md", "traffic-splitting.md", "canary-rollouts.md",
 		"upstreams.md", "caddy.md", "haproxy.md", "from-envoy.md", "counting-by-status.md",
-		"token-limits.md", "sell-an-api.md", "monthly-quotas.md",
+		"token-limits.md", "sell-an-api.md", "monthly-quotas.md", "cells.md",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

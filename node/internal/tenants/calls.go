@@ -22,7 +22,7 @@ func (s *Store) Calls() []admincalls.Call {
 			Body:   api.TenantSignUp{}, Result: api.TenantChange{},
 			Statuses: admincalls.Statuses{
 				409: "The name or the key is in use, the key is revoked, a bound is reached, or a member runs a " +
-					"version without stored tenants or billing days.",
+					"version without stored tenants, billing days or cells.",
 				422: "The plan is missing, or a field is invalid.",
 				507: admincalls.DiskFull,
 			},

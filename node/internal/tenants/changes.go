@@ -31,8 +31,17 @@ func (s *Store) PutTenant(
 			if isNew && r.IfExists {
 				return err
 			}
+			if err := d.checkPlacement(orZero(r.Cell), orZero(r.Regions)); err != nil {
+				return err
+			}
 			if isNew {
-				ids, err := d.signUp(name, record{plan: r.Plan, priority: priority, time: secondsOf(d.now)})
+				ids, err := d.signUp(name, record{
+					plan:     r.Plan,
+					priority: priority,
+					cell:     orZero(r.Cell),
+					regions:  joinRegions(orZero(r.Regions)),
+					time:     secondsOf(d.now),
+				})
 				if err != nil {
 					return err
 				}
@@ -45,6 +54,7 @@ func (s *Store) PutTenant(
 			if r.Priority != nil {
 				d.set(kindPriority, name, a.ids, &record{priority: priority})
 			}
+			d.putPlacement(a, r)
 			d.warnOfClash(name)
 			return d.setBillingDay(name, a.ids, r.BillingDay)
 		},
@@ -56,6 +66,8 @@ func (s *Store) PutTenant(
 	s.cfg.Log.Info().
 		Str("tenant", name).
 		Str("plan", result.Tenant.Plan).
+		Str("cell", result.Tenant.Cell).
+		Strs("regions", result.Tenant.Regions).
 		Str("by", o.By.Name).
 		Msg("tenant stored")
 	return result, nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/internal/placement"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -37,6 +38,9 @@ type draft struct {
 	tables []*routetable.Table
 
 	withoutBillingDays []string // the members that ignore billing days
+	withoutCells       []string // the members that ignore cells and regions
+
+	placed placement.Counts // the tenants whose plan, cell or regions the draft sets
 
 	writes     map[string]*record // by entry; nil deletes the entry
 	relied     []string           // unchanged entries that a node must have before it confirms the change
@@ -56,12 +60,16 @@ func (s *Store) commit(ctx context.Context, c change) (warnings []string, wait *
 		s.handOvers.Add(1)
 		defer s.handOvers.Add(-1)
 	}
-	d := &draft{index: s.index, tables: s.cfg.Tables(), writes: map[string]*record{}}
+	d := &draft{index: s.index, tables: s.cfg.Tables(), writes: map[string]*record{}, placed: placement.Counts{}}
+	d.withoutCells = s.withoutCells()
 	if s.cfg.WithoutBillingDays != nil {
 		d.withoutBillingDays = s.cfg.WithoutBillingDays()
 	}
 	if err := s.save(c, d); err != nil {
 		return nil, nil, err
+	}
+	for _, gap := range placement.Gaps(d.tables[0], d.placed, nil, maxWarnings) {
+		d.warn("%s", gap)
 	}
 	if c.Wait != "" && !c.DryRun {
 		wait = s.await(ctx, slices.AppendSeq(d.relied, maps.Keys(d.writes)), c.TenantOptions)
@@ -139,6 +147,7 @@ func (d *draft) create(name string, r record) []uint64 {
 	id := newID(d.now)
 	d.writes[tenantEntry(kindCreation, name, id)] = &r
 	d.newTenants++
+	d.notePlacement(r.plan, r.cell, r.regions)
 	return []uint64{id}
 }
 

@@ -19,17 +19,19 @@ import (
 // ID, and count only while that ID exists. A late change can therefore neither bring back a removed tenant, nor affect
 // a new tenant with the same name. A tenant has several IDs if nodes have created it independently.
 const (
-	kindCreation   = "t" // t/NAME/ID has the time, and the first plan and priority
+	kindCreation   = "t" // t/NAME/ID has the time, and the first plan, priority, cell and regions
 	kindPlan       = "p" // p/NAME/ID has a later plan
 	kindPriority   = "q" // q/NAME/ID has a later priority
 	kindBillingDay = "b" // b/NAME/ID has the billing day
+	kindCell       = "c" // c/NAME/ID has a later cell, which may be empty
+	kindRegions    = "g" // g/NAME/ID has a later list of regions, which may be empty
 	kindSuspension = "s" // s/NAME/ID exists while the tenant is suspended
 	kindKey        = "k" // k/HASH has the tenant, the ID, the key's name, the time and the expiry
 	kindRevocation = "r" // r/HASH has the tenant, the key's name and the time; it wins over k/HASH
 )
 
 // tenantKinds are the kinds of entries that have a name and an ID.
-var tenantKinds = []string{kindCreation, kindPlan, kindPriority, kindBillingDay, kindSuspension}
+var tenantKinds = []string{kindCreation, kindPlan, kindPriority, kindBillingDay, kindCell, kindRegions, kindSuspension}
 
 // record is the content of an entry. Each kind uses some of the fields.
 type record struct {
@@ -43,19 +45,24 @@ type record struct {
 
 	billingDay   int
 	hasNewExpiry bool // an earlier export may have the key with a later expiry
+
+	cell    string
+	regions string // separated by commas
 }
 
 func (r *record) fields() protofields.Message {
 	return protofields.Message{
-		1: &r.tenant,
-		2: &r.id,
-		3: &r.keyName,
-		4: &r.plan,
-		5: &r.priority,
-		6: &r.time,
-		7: &r.expires,
-		8: &r.hasNewExpiry,
-		9: &r.billingDay,
+		1:  &r.tenant,
+		2:  &r.id,
+		3:  &r.keyName,
+		4:  &r.plan,
+		5:  &r.priority,
+		6:  &r.time,
+		7:  &r.expires,
+		8:  &r.hasNewExpiry,
+		9:  &r.billingDay,
+		10: &r.cell,
+		11: &r.regions,
 	}
 }
 

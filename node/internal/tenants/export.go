@@ -57,6 +57,8 @@ func (x *index) export(a *account) api.TenantRecord {
 		Priority:  s.priority,
 		Suspended: s.isSuspended,
 		Created:   timeOf(s.created),
+		Cell:      s.cell.value,
+		Regions:   splitRegions(s.regions.value),
 	}
 	if s.billingDay != 0 {
 		t.BillingDay = new(s.billingDay)

@@ -122,6 +122,10 @@ func (im *importer) withTenantOfTable(t api.TenantRecord) (api.TenantRecord, err
 	}
 	t.Plan = cmp.Or(t.Plan, rule.Plan)
 	t.Priority = cmp.Or(t.Priority, rule.Spec.Priority)
+	t.Cell = cmp.Or(t.Cell, rule.Cell)
+	if len(t.Regions) == 0 {
+		t.Regions = rule.Regions.Names()
+	}
 	t.Keys = slices.Clone(t.Keys)
 	for _, text := range rule.Spec.Identify.APIKeySHA256 {
 		if _, err := parseHash(text); err == nil { // the table tolerates the hash of an empty key
@@ -134,6 +138,9 @@ func (im *importer) withTenantOfTable(t api.TenantRecord) (api.TenantRecord, err
 
 func (im *importer) addTenant(at place, t api.TenantRecord) error {
 	if err := checkSettings(t.Name, t.Plan, t.Priority); err != nil {
+		return err
+	}
+	if err := checkPlacementNames(t.Cell, t.Regions); err != nil {
 		return err
 	}
 	if im.names[t.Name] {
@@ -206,13 +213,24 @@ func (im *importer) putSettings(t api.TenantRecord) (ids []uint64, err error) {
 		ids = a.ids
 		old = im.settingsOf(t.Name, ids)
 		im.result.Existing++
+		if err := im.importPlacement(t, ids, old); err != nil {
+			return nil, err
+		}
 	case !im.mayMove && tenantInTables(im.tables, t.Name) != nil:
 		return nil, nameIsTaken(t.Name)
 	case t.Plan == "":
 		return nil, invalid("plan", errNoPlan)
 	default:
-		created := secondsOf(cmp.Or(t.Created, im.now))
-		ids = im.create(t.Name, record{plan: t.Plan, priority: t.Priority, time: created})
+		if err := im.checkPlacement(t.Cell, t.Regions); err != nil {
+			return nil, err
+		}
+		ids = im.create(t.Name, record{
+			plan:     t.Plan,
+			priority: t.Priority,
+			cell:     t.Cell,
+			regions:  joinRegions(t.Regions),
+			time:     secondsOf(cmp.Or(t.Created, im.now)),
+		})
 		old = settings{plan: t.Plan, priority: t.Priority}
 		im.result.Created++
 		im.report(api.ImportTenantCreated, t.Name, "", "")

@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/internal/credentials"
 	"github.com/meshgw/meshgw/internal/state/owned"
+	"github.com/meshgw/meshgw/node/internal/placement"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -33,7 +34,8 @@ type index struct {
 	lastRevoked map[keyName]hash // lets a revocation be repeated
 	tenants     int              // the number of accounts with a tenant
 	plans       map[string]int   // the number of tenants by plan
-	sorted      []string         // the names of the tenants; nil until sortedNames is called
+	groups      placement.Counts
+	sorted      []string // the names of the tenants; nil until sortedNames is called
 }
 
 // account has the entries that belong to a name.
@@ -75,6 +77,7 @@ func newIndex(values *owned.Map, now func() time.Time) *index {
 		accounts:    map[string]*account{},
 		lastRevoked: map[keyName]hash{},
 		plans:       map[string]int{},
+		groups:      placement.Counts{},
 	}
 }
 
@@ -266,6 +269,7 @@ func (x *index) count(t *live.Tenant, change int) {
 		return
 	}
 	x.tenants += change
+	x.groups.Add(placement.GroupOf(t.TenantRule), change)
 	x.plans[t.Plan] += change
 	if x.plans[t.Plan] == 0 {
 		delete(x.plans, t.Plan)
@@ -293,9 +297,10 @@ type settings struct {
 	billingDay     int // zero if the tenant has never had a billing day
 	isSuspended    bool
 	created        int64 // seconds since 1970
+	cell, regions  attribute
 }
 
-// settingsOf combines the entries of a tenant. Of several plans, priorities or billing days, the latest wins.
+// settingsOf combines the entries of a tenant. Of several values for one setting, the latest wins.
 func (x *index) settingsOf(name string, ids []uint64) (s settings) {
 	var planVersion, priorityVersion, dayVersion uint64
 	for _, id := range ids {
@@ -314,6 +319,8 @@ func (x *index) settingsOf(name string, ids []uint64) (s settings) {
 				s.billingDay = r.billingDay
 				dayVersion = version
 			}
+			s.cell.follow(r.cell, kind == kindCell, version)
+			s.regions.follow(r.regions, kind == kindRegions, version)
 			if kind == kindSuspension && version != 0 {
 				s.isSuspended = true
 			}
@@ -334,5 +341,7 @@ func (s settings) tenant(name string, ids []uint64) *live.Tenant {
 	rule, _ := routetable.NewStoredTenant(name, formatID(ids[0]), s.plan, s.priority)
 	rule.Suspended = s.isSuspended
 	rule.BillingDay = s.billingDay
+	rule.Cell = s.cell.value
+	rule.Regions = routetable.NewRegionSet(splitRegions(s.regions.value))
 	return &live.Tenant{TenantRule: &rule}
 }

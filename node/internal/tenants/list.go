@@ -22,7 +22,7 @@ func (s *Store) ListTenants(q api.TenantQuery) (api.TenantPage, error) {
 			continue
 		}
 		a := s.index.find(name)
-		if q.Plan != "" && a.tenant.Plan != q.Plan {
+		if (q.Plan != "" && a.tenant.Plan != q.Plan) || (q.Cell != "" && a.tenant.Cell != q.Cell) {
 			continue
 		}
 		if len(page.Tenants) == cmp.Or(q.Limit, defaultPageSize) {
@@ -76,6 +76,8 @@ func (x *index) describe(a *account) api.Tenant {
 		Priority:  s.priority,
 		Suspended: s.isSuspended,
 		Created:   timeOf(s.created),
+		Cell:      s.cell.value,
+		Regions:   splitRegions(s.regions.value),
 	}
 	t.BillingDay = s.billingDay
 	t.Keys = []api.TenantKey{}

@@ -31,6 +31,7 @@ type replica struct {
 	older []string
 
 	withoutBillingDays []string
+	withoutCells       []string
 
 	peers map[string]*replica // by the name of the node; nil if it is unreachable
 }
@@ -64,6 +65,7 @@ func (r *replica) open() {
 		Tables:             func() []*routetable.Table { return []*routetable.Table{r.table} },
 		OlderNodes:         func() []string { return r.older },
 		WithoutBillingDays: func() []string { return r.withoutBillingDays },
+		WithoutCells:       func() []string { return r.withoutCells },
 		HasCaughtUp:        func() bool { return true },
 		Mesh: confirm.Mesh{Node: "self", Region: "eu", Members: func() (all []confirm.Member) {
 			for name := range r.peers {

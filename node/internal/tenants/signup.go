@@ -43,7 +43,16 @@ func (d *draft) createWithKey(r api.TenantSignUp, key storedKey) error {
 	if d.find(key.tenant) != nil {
 		return api.NewProblem(http.StatusConflict, "nothing was changed, because tenant %s already exists", key.tenant)
 	}
-	ids, err := d.signUp(key.tenant, record{plan: r.Plan, priority: r.Priority, time: secondsOf(d.now)})
+	if err := d.checkPlacement(r.Cell, orZero(r.Regions)); err != nil {
+		return err
+	}
+	ids, err := d.signUp(key.tenant, record{
+		plan:     r.Plan,
+		priority: r.Priority,
+		cell:     r.Cell,
+		regions:  joinRegions(orZero(r.Regions)),
+		time:     secondsOf(d.now),
+	})
 	if err != nil {
 		return err
 	}

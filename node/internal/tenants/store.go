@@ -21,7 +21,7 @@ const (
 	// maxKeysPerTenant lets a tenant fit into a response, and its removal into the tombstones.
 	maxKeysPerTenant = 100
 
-	maxEntries = 5*maxTenants + maxKeys
+	maxEntries = 7*maxTenants + maxKeys
 	maxEntry   = routetable.MaxName + 32 // bytes of an entry's key
 	maxContent = 1024                    // bytes; about half of it is left for later releases
 )
@@ -46,6 +46,9 @@ type Config struct {
 
 	// WithoutBillingDays returns the names of the members that ignore billing days. It may be nil.
 	WithoutBillingDays func() []string
+
+	// WithoutCells returns the names of the members that ignore the cells and regions of tenants. It may be nil.
+	WithoutCells func() []string
 
 	// HasCaughtUp reports whether this replica has been equal to that of a peer since the node started.
 	HasCaughtUp func() bool

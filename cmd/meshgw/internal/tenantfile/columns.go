@@ -14,6 +14,8 @@ const (
 	fieldPlan       = "plan"
 	fieldPriority   = "priority"
 	fieldBillingDay = "billing_day"
+	fieldCell       = "cell"
+	fieldRegions    = "regions"
 	fieldSuspended  = "suspended"
 	fieldKey        = "key"
 	fieldSHA256     = "sha256"
@@ -32,6 +34,8 @@ var synonyms = map[string][]string{
 	fieldPlan:       {"plan_name", "tier"},
 	fieldPriority:   nil,
 	fieldBillingDay: nil,
+	fieldCell:       nil,
+	fieldRegions:    nil,
 	fieldSuspended:  {"is_suspended", "suspended_at"},
 	fieldKey:        {"api_key", "token", "api_token"},
 	fieldSHA256:     {"hash", "key_hash", "key_sha256", "api_key_hash", "api_key_sha256", "hashed_key"},

@@ -9,9 +9,11 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/billing"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // csvReader adds the rows of a CSV file to a File. Each row has a tenant and at most one of its keys.
@@ -109,13 +111,13 @@ func (r *csvReader) cell(in row, field string) string {
 	switch {
 	case !exists:
 		return ""
-	case field == fieldTenant || field == fieldPlan:
+	case field == fieldTenant, field == fieldPlan, field == fieldCell, field == fieldRegions:
 		return in.valueAt(i, missingNames)
 	}
 	return in.valueAt(i, missingValues)
 }
 
-// These texts mark a missing value. The words that only missingValues has are valid names of tenants and plans.
+// These texts mark a missing value. The words that only missingValues has are valid names, such as the region na.
 var (
 	missingNames  = []string{"null", `\n`, "(null)", "<null>", "n/a", "#n/a", "-"}
 	missingValues = slices.Concat(missingNames, []string{"none", "nan", "nat", "na", "nil", "undefined"})
@@ -183,9 +185,29 @@ func (r *csvReader) addSettings(t *Tenant, at place, in row) {
 		t.BillingDay = &day
 	}
 
+	r.addPlacement(t, at, in)
+
 	isSuspended, _ := r.readState(at, in, fieldSuspended)
 	if r.cell(in, fieldSuspended) != "" {
 		t.Suspended = r.agree(at, fieldSuspended, strconv.FormatBool(isSuspended)) == "true"
+	}
+}
+
+// addPlacement reads the tenant's cell and regions. Commas, semicolons or spaces separate the regions.
+func (r *csvReader) addPlacement(t *Tenant, at place, in row) {
+	cell := r.cell(in, fieldCell)
+	r.checkCell(at, fieldCell, checkOptionalName(cell))
+	t.Cell = r.agree(at, fieldCell, cell)
+
+	text := r.cell(in, fieldRegions)
+	regions := strings.FieldsFunc(text, func(c rune) bool { return c == ',' || c == ';' || unicode.IsSpace(c) })
+	if len(regions) == 0 && text != "" {
+		r.checkCell(at, fieldRegions, errors.New("expected the names of regions, such as eu,uk"))
+	}
+	r.checkCell(at, fieldRegions, routetable.CheckRegions(regions))
+	r.agree(at, fieldRegions, strings.Join(slices.Sorted(slices.Values(regions)), ","))
+	if len(t.Regions) == 0 && len(regions) > 0 {
+		t.Regions = regions
 	}
 }
 

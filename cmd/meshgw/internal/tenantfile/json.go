@@ -11,6 +11,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/internal/text/textfile"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // These types mirror api.TenantBatch. They keep records and times as text, so that each gets an error of its own.
@@ -25,6 +26,8 @@ type (
 		Plan       string            `json:"plan"`
 		Priority   string            `json:"priority"`
 		BillingDay *int              `json:"billing_day"`
+		Cell       string            `json:"cell"`
+		Regions    []string          `json:"regions"`
 		Suspended  bool              `json:"suspended"`
 		Created    string            `json:"created"`
 		Keys       []json.RawMessage `json:"keys"`
@@ -86,12 +89,16 @@ func (f *File) addJSONTenant(at place, raw json.RawMessage, times *timeReader) {
 	if in.BillingDay != nil {
 		f.check(at, "billing_day", billing.CheckDay(*in.BillingDay))
 	}
+	f.check(at, "cell", checkOptionalName(in.Cell))
+	f.check(at, "regions", routetable.CheckRegions(in.Regions))
 	t := Tenant{place: at}
 	t.TenantRecord = api.TenantRecord{
 		Name:       in.Name,
 		Plan:       in.Plan,
 		Priority:   in.Priority,
 		BillingDay: in.BillingDay,
+		Cell:       in.Cell,
+		Regions:    in.Regions,
 		Suspended:  in.Suspended,
 		FromRoutes: in.FromRoutes,
 	}

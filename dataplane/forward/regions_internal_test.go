@@ -1,0 +1,110 @@
+package forward
+
+import (
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/dataplane/dial"
+	"github.com/meshgw/meshgw/dataplane/discovery"
+	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/link"
+	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/metrics"
+	"github.com/meshgw/meshgw/dataplane/pause"
+	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/telemetry"
+)
+
+// inThreeRegions returns a forwarder in eu and its table. The upstreams one and two are cells with the same endpoints,
+// in eu, us and uk.
+func inThreeRegions(t *testing.T) (*Forwarder, *live.Table) {
+	t.Helper()
+	spec := &routetable.Spec{Routes: []routetable.Route{{
+		Name: "api", Plans: []string{"pro"}, Auth: []routetable.Auth{{APIKey: &routetable.APIKey{}}},
+		CellUpstreams: map[string]string{"c1": "one", "c2": "two"},
+	}}}
+	for _, name := range []string{"one", "two"} {
+		spec.Upstreams = append(spec.Upstreams, routetable.Upstream{
+			Name: name, Failover: &routetable.Failover{Via: "direct", Regions: []string{"us", "uk"}},
+			Endpoints: []routetable.Endpoint{
+				{URL: "http://127.0.0.1:1", Region: "eu"}, {URL: "http://127.0.0.1:2", Region: "us"}, {URL: "http://127.0.0.1:3", Region: "uk"},
+			},
+		})
+	}
+	table, problems := routetable.Compile(spec)
+	if err := problems.Err(); err != nil {
+		t.Fatal(err)
+	}
+	node := &endpoint.Node{
+		Region: "eu", Dialer: &dial.Dialer{}, Conns: &upstream.Registry{}, Pauses: &pause.Detector{}, Spawn: func(func()) {}, Log: zerolog.Nop(),
+	}
+	node.Pauses.Start(time.Now())
+	regions := live.NewPlanner("eu-1", node, live.NewAddressBook(node, discovery.SystemLookup, nil, zerolog.Nop()), nil, zerolog.Nop())
+	counters := metrics.New("eu", prometheus.NewRegistry())
+	builder := live.Builder{
+		Region: "eu", Metrics: counters, Regions: regions, Traffic: telemetry.NewTraffic(), UnroutedTraffic: &telemetry.Series{},
+	}
+	return &Forwarder{Regions: regions, Endpoints: node, Metrics: counters, Pauses: node.Pauses}, builder.Build(table, nil, nil)
+}
+
+func requestWithin(u *live.Upstream, regions ...string) *exchange.Exchange {
+	x := &exchange.Exchange{Scratch: &exchange.Scratch{}, Disconnect: &exchange.DisconnectWatcher{}}
+	x.Disconnect.Reset()
+	x.Target = &live.Target{Upstream: u}
+	x.Regions = routetable.NewRegionSet(regions)
+	return x
+}
+
+func TestAnAttemptRefusesAnEndpointOutsideTheRegionsWhateverHasPickedIt(t *testing.T) {
+	fw, table := inThreeRegions(t)
+	u := table.Upstreams[0]
+	x := requestWithin(u, "eu", "uk")
+	f := fw.attempt(x, u.Endpoints[1], time.Now())
+	if f == nil || f.Code != problem.NoHealthyUpstream || x.Attempt.Endpoint != nil {
+		t.Errorf("got the error %+v and the endpoint %v, want a refusal before any connection", f, x.Attempt.Endpoint)
+	}
+}
+
+func TestAFullRegionDivertsARequestOnlyToItsOtherRegions(t *testing.T) {
+	fw, table := inThreeRegions(t)
+	u := table.Upstreams[0]
+	plan := u.RegionPlan.Load()
+	divert := func(regions ...string) string {
+		if a := fw.divert(requestWithin(u, regions...), plan, &plan.Regions[0], time.Now()); a.endpoint != nil {
+			return a.endpoint.Address.Region
+		}
+		return "none"
+	}
+	if got := [...]string{divert(), divert("eu", "uk"), divert("eu")}; got != [...]string{"us", "uk", "none"} {
+		t.Errorf("got the regions %v, want us, uk and none", got)
+	}
+}
+
+func TestOnlyAFailoverMakesARestrictedRequestAMovedRequest(t *testing.T) {
+	fw, table := inThreeRegions(t)
+	u := table.Upstreams[0]
+	needsSlot := func(regions ...string) bool {
+		a := fw.admit(requestWithin(u, regions...), u.Endpoints[2], time.Now())
+		return a.slot.IsHeld()
+	}
+	if needsSlot("uk") {
+		t.Error("a request needs a slot in the first region that it may use")
+	}
+	if !needsSlot("us", "uk") || !needsSlot("eu", "uk") {
+		t.Error("a request that has failed over needs no slot")
+	}
+}
+
+func TestNoOtherCellStandsInForTheUpstreamOfAForwardedRequest(t *testing.T) {
+	_, table := inThreeRegions(t)
+	header := &link.Header{Route: []byte("api"), Upstream: []byte("three"), Endpoints: table.Upstreams[0].Digest("eu")}
+	if u := table.Linked(header); u != nil {
+		t.Errorf("got the upstream %s, want none", u.Name)
+	}
+}
