@@ -131,7 +131,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 				admincalls.Text(
 					"status",
 					"Selects a status such as `429`, or a class such as `5xx`. `failed` selects server errors, "+
-						"including those of gRPC, and incomplete responses.",
+						"including those of gRPC, incomplete responses, and requests whose client gave up waiting.",
 				),
 				admincalls.Text(
 					"error",

@@ -70,7 +70,7 @@ type RequestHorizon struct {
 	Node            string  `json:"node"`             // The name of the node.
 	AllSeconds      float64 `json:"all_seconds"`      // The seconds for which the node has all requests.
 	RejectedSeconds float64 `json:"rejected_seconds"` // The seconds for which it has all slow requests, and all requests that the gateway has rejected.
-	FailedSeconds   float64 `json:"failed_seconds"`   // The seconds for which it has all server errors.
+	FailedSeconds   float64 `json:"failed_seconds"`   // The seconds for which it has all failed requests.
 }
 
 // Requests lists the newest matching requests of this node or, if mesh is set, of all nodes.

@@ -47,6 +47,8 @@ type RequestRecord struct {
 	BytesOut      int64            `json:"bytes_out"`             // The bytes sent to the client.
 	DurationMS    float64          `json:"duration_ms"`           // The duration of the whole request in milliseconds.
 
+	Failed bool `json:"failed,omitzero"` // Whether the request counts as failed: it got a server error or an incomplete response, or its client gave up waiting.
+
 	LimitWaitMS float64 `json:"limit_wait_ms,omitzero"` // The milliseconds that the request waited for the home nodes of its limits. Time in a queue is not included.
 }
 

@@ -22,7 +22,7 @@ type Traffic struct {
 // all requests, not averaged.
 type TrafficRates struct {
 	RPS    float64 `json:"rps"`    // The requests per second.
-	Errors float64 `json:"errors"` // The responses per second that are incomplete or have a status of 500 or above.
+	Errors float64 `json:"errors"` // The failed requests per second: server errors, incomplete responses, and clients that gave up waiting. Maintenance mode and `respond` do not count.
 	P50    float64 `json:"p50_ms"` // The median duration of a request, in milliseconds.
 	P90    float64 `json:"p90_ms"` // The 90th percentile of the duration, in milliseconds.
 	P99    float64 `json:"p99_ms"` // The 99th percentile of the duration, in milliseconds.
@@ -34,7 +34,7 @@ type TrafficRates struct {
 
 // StatusCounts counts requests by the first digit of their status. Nodes that are too old to count them report zeros.
 type StatusCounts struct {
-	None          float64 `json:"none"` // The requests that got no response.
+	None          float64 `json:"none"` // The requests that got no response, including those whose client gave up waiting.
 	Informational float64 `json:"1xx"`  // The responses with a status from 100 to 199.
 	Success       float64 `json:"2xx"`  // The responses with a status from 200 to 299.
 	Redirect      float64 `json:"3xx"`  // The responses with a status from 300 to 399.
@@ -79,7 +79,7 @@ type RegionTraffic struct {
 type RouteErrors struct {
 	Route  string  `json:"route"`  // The name of the route.
 	RPS    float64 `json:"rps"`    // The requests per second.
-	Errors float64 `json:"errors"` // The responses per second that are incomplete or have a status of 500 or above.
+	Errors float64 `json:"errors"` // The failed requests per second: server errors, incomplete responses, and clients that gave up waiting. Maintenance mode and `respond` do not count.
 }
 
 // RegionFlow is the rate of requests that one region sends to another.
@@ -106,7 +106,7 @@ type TrafficHistory struct {
 type TrafficPoint struct {
 	Seconds  float64      `json:"seconds"`   // The number of seconds that the counts cover. It is 0 if there is no data for this step.
 	Requests uint64       `json:"requests"`  // The number of requests.
-	Errors   uint64       `json:"errors"`    // The responses that were incomplete or had a status of 500 or above.
+	Errors   uint64       `json:"errors"`    // The number of failed requests.
 	Status   StatusCounts `json:"status"`    // The number of responses, by status.
 	BytesIn  uint64       `json:"bytes_in"`  // The bytes of request bodies.
 	BytesOut uint64       `json:"bytes_out"` // The bytes of response bodies.

@@ -61,6 +61,7 @@ func (p proxy) Subrequests(x *exchange.Exchange, requests []filter.Subrequest) b
 			attempt := subs[i].attempt(x)
 			attempt.Outcome = failover.Canceled.String()
 			x.Scratch.Attempts = append(x.Scratch.Attempts, attempt)
+			x.Attempt.Abandoned = x.Attempt.Abandoned || subs[i].x.Attempt.Abandoned
 		}
 		return x.Result.Reject(exchange.ClientClosed())
 	}

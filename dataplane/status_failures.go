@@ -2,15 +2,15 @@ package dataplane
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// failureCollector exports the failed requests that the doctor counts, so that alerts can judge a route as it does.
+// failureCollector exports the failed requests, so that alerts and dashboards count them as the status page does.
 type failureCollector struct {
 	server *Server
 	desc   *prometheus.Desc
 }
 
 func newFailureCollector(s *Server) *failureCollector {
-	const help = "Client requests that got a server error, including those of gRPC, or an incomplete response. " +
-		"Maintenance mode, a route's own respond action and the new route table of a canary rollout do not count."
+	const help = "Client requests that got a server error, including those of gRPC, or an incomplete response, " +
+		"or whose client gave up waiting. Maintenance mode and a route's own respond action do not count."
 	desc := prometheus.NewDesc("meshgw_failed_requests_total", help, []string{"route"}, nil)
 	return &failureCollector{server: s, desc: desc}
 }

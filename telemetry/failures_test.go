@@ -20,3 +20,15 @@ func TestFailuresOutlastTheWindowAndOmitIntendedErrors(t *testing.T) {
 		traffic.Advance()
 	}
 }
+
+func TestFailuresIncludeTheRequestsOfATrial(t *testing.T) {
+	traffic := telemetry.NewTraffic()
+	for range 2 {
+		traffic.Advance()
+		traffic.Series("shop").AddRequest(telemetry.Request{Status: 500, Failed: true, OnTrial: true})
+		traffic.Series("shop").AddRequest(telemetry.Request{Status: 200, OnTrial: true})
+	}
+	if got := traffic.Failures()["shop"]; got != 2 {
+		t.Errorf("got %d failures, want 2", got)
+	}
+}

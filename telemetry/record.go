@@ -49,7 +49,8 @@ type Record struct {
 	Query     []byte // as sent by the client, so it may contain secrets
 	Target    []byte // path and query that the last endpoint got
 
-	// Failed is set for a server error or an incomplete response, unless the configuration asks for that response.
+	// Failed is set for a server error, an incomplete response, or a client that has given up waiting. It is not set if
+	// the configuration asks for the response, or if the client is at fault.
 	Failed bool
 
 	SpanID uint64 // the span ID that side requests got as their parent; zero if there were none

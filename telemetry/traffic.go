@@ -96,13 +96,14 @@ func (s *slot) clear() {
 // Request is what Traffic counts of a client request that has ended.
 type Request struct {
 	Took    time.Duration
-	Failed  bool  // its status is 500 or above, or the response was incomplete
+	Failed  bool  // the same as Record.Failed
 	Status  int   // 0 = no response was sent
 	In, Out int64 // bytes of the bodies
 
-	// These fields only affect Trends.
+	// These fields do not affect the rates.
 	Rejected bool // the client is at fault, even if Failed is set
 	Excused  bool // its outcome says nothing about the route's health
+	OnTrial  bool // a route table on trial has served it, and that trial judges it
 	// Waited is the time spent waiting for the upstream's response header.
 	Waited time.Duration
 }
@@ -178,7 +179,7 @@ func (t *Traffic) AdvanceAt(now time.Time) {
 			continue
 		}
 		s.baseline.add(all[ended].requests(), all[ended].errors.Load())
-		s.failures += uint64(all[ended].judged.failed.Load())
+		s.failures += all[ended].judged.failures()
 		t.trends.Add(route, all[ended].forTrend())
 		all[next].clear()
 	}

@@ -89,7 +89,9 @@ func spanID(sent uint64) []byte {
 
 // isFailed reports whether a request failed through no fault of the client, or was
 // incomplete.
-func isFailed(r *telemetry.Record) bool { return r.Status >= 500 || (r.Error != "" && r.Status < 400) }
+func isFailed(r *telemetry.Record) bool {
+	return r.Status >= 500 || (r.Error != "" && (r.Status < 400 || r.Failed))
+}
 
 func requestAttributes(r *telemetry.Record) []attribute {
 	scheme := "http"

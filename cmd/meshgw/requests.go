@@ -30,7 +30,8 @@ other requests, and server errors apart from both. The end of the list says how 
 the records go, and which nodes did not respond.
 
 --status takes a status such as 429, a class such as 5xx, or "failed". That word selects what
-the doctor counts as errors: server errors, also those of gRPC, and incomplete responses.
+all views count as errors: server errors, also those of gRPC, incomplete responses, and
+requests whose client gave up waiting.
 
 With --follow, the command prints new requests every second until you press Ctrl-C. With
 -o json, it then prints one request on each line.`,

@@ -38,6 +38,9 @@ type Attempt struct {
 	Outcome  failover.Outcome
 	Relayed  time.Duration // how long a TCP connection was open, which is no latency
 
+	FirstPick time.Time // when the request began to wait for its upstream, before all queues and attempts
+	Abandoned bool      // the client has left after it had waited much longer than usual for a response
+
 	TestsRegion  bool // the attempt tests whether a failing region has recovered
 	AwaitsStatus bool // the response counts as served for its region, unless its trailers have a gRPC server error
 

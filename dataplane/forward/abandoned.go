@@ -8,20 +8,34 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 )
 
+// markIfAbandoned records whether the client has given up on its upstream, after a wait has ended without a response.
+// Unlike isAbandoned, it judges the whole request and not an endpoint, so queues, connecting, earlier attempts and other
+// regions count as waiting. It must be called before the upload is stopped.
+func markIfAbandoned(x *exchange.Exchange) {
+	since := x.Attempt.FirstPick
+	if x.Attempt.Upload == nil {
+		x.Attempt.Abandoned = leftAfterLongWait(x, since) && !mayBeLongPoll(x)
+		return
+	}
+	x.Attempt.Abandoned = gaveUpAfterSending(x, since) && !mayBeLongPoll(x)
+}
+
 // isAbandoned reports whether the client has given up after it had waited for an endpoint, since begun, much longer
 // than responses of the route usually take. A gRPC call is also given up when its deadline passes.
 //
-// Three kinds of requests do not count: those whose client was still sending the body; gRPC calls without a
-// deadline, which may be silent for long; and those sent to a gateway, which watches its own endpoints.
+// Three kinds of requests do not count: those whose client was still sending the body; long polls and gRPC calls
+// without a deadline, which may be silent for long; and those sent to a gateway, which watches its own endpoints.
 func isAbandoned(x *exchange.Exchange, f *attemptError, begun time.Time) bool {
-	return x.Attempt.Endpoint.Gateway == "" && hasGivenUp(x, f, begun)
+	return x.Attempt.Endpoint.Gateway == "" && hasGivenUp(x, f, begun) && !mayBeLongPoll(x)
 }
 
-// hasGivenUp is like isAbandoned, but includes the requests that were sent to a gateway.
+// hasGivenUp is like isAbandoned, but includes long polls and the requests that were sent to a gateway.
 func hasGivenUp(x *exchange.Exchange, f *attemptError, begun time.Time) bool {
-	if !f.sent {
-		return false
-	}
+	return f.sent && gaveUpAfterSending(x, begun)
+}
+
+// gaveUpAfterSending is like leftAfterLongWait, but leaves out the time in which the client was sending the body.
+func gaveUpAfterSending(x *exchange.Exchange, begun time.Time) bool {
 	since, isWaiting := waitingSince(x, begun)
 	if !isWaiting && x.Attempt.Upload != nil && x.GRPCDeadline.IsZero() {
 		since, isWaiting = x.Attempt.Upload.BlockedSince() // a hung endpoint does not read a large body
@@ -29,6 +43,12 @@ func hasGivenUp(x *exchange.Exchange, f *attemptError, begun time.Time) bool {
 	if x.GRPCDeadline.IsZero() && (!isWaiting || x.GRPC) {
 		return false
 	}
+	return leftAfterLongWait(x, since)
+}
+
+// leftAfterLongWait reports whether the client has left, or its gRPC deadline has passed, much later than the route's
+// responses usually arrive.
+func leftAfterLongWait(x *exchange.Exchange, since time.Time) bool {
 	gaveUp, at := x.Disconnect.CloseTime()
 	if x.IsPastGRPCDeadline(time.Now()) {
 		gaveUp = true

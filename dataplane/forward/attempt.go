@@ -30,6 +30,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 	if x.Attempt.Lease, free = e.Pool.LeaseNow(begun); !free {
 		var f *attemptError
 		if e, f = fw.awaitSlot(x, e); f != nil {
+			markIfAbandoned(x)
 			return f
 		}
 		fw.excusePauses(x)
@@ -55,6 +56,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 		fw.recordAttempt(x, e, begun, x.Attempt.Duration, kind.String())
 	}
 	if f != nil {
+		markIfAbandoned(x)
 		x.Attempt.Seen = x.Attempt.Seen || f.sent
 		f.result = failureResult(x, f, fw.Endpoints.AdjustForPause(kind, begun), begun)
 		fw.endFailed(x, kind, begun, now, answered)

@@ -102,6 +102,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	// x.Start would be too early: the wait for the client, for credentials or for a filter is not the endpoint's
 	// latency.
 	now := time.Now()
+	x.Attempt.FirstPick = now
 	e, err := fw.pick(x, now)
 	if err != nil {
 		e = fw.awaitFirst(x)

@@ -58,6 +58,7 @@ func (fw *Forwarder) awaitEndpoint(x *exchange.Exchange, f *attemptError, wait t
 	for {
 		f.Error = fw.awaitGate(x, failed)
 		if f.Code != problem.NoError || f.Status == exchange.StatusClientClosed { // that error has no code
+			markIfAbandoned(x)
 			return nil
 		}
 		if !fw.followUpstream(x) {

@@ -33,11 +33,11 @@ type AccessLog struct {
 	Combined io.Writer
 }
 
-func (a *AccessLog) selects(failed, slow bool) bool {
+func (a *AccessLog) selects(hasError, slow bool) bool {
 	switch {
 	case a.Off:
 		return false
-	case failed:
+	case hasError:
 		return true
 	case a.ErrorsOnly:
 		return false
@@ -104,6 +104,9 @@ func appendLine(b []byte, x *exchange.Exchange, err error, took time.Duration) [
 	b = appendText(append(b, `,"path":`...), x.Path)
 	b = strconv.AppendInt(append(b, `,"status":`...), int64(x.Result.Status), 10)
 	b = appendText(append(b, `,"error":`...), message.UnsafeBytes(errorName(x, err)))
+	if hasFailed(x, err) {
+		b = append(b, `,"failed":true`...)
+	}
 	if x.Result.GRPCStatus != grpc.Unset {
 		b = appendText(append(b, `,"grpc_status":`...), message.UnsafeBytes(x.Result.GRPCStatus.String()))
 	}

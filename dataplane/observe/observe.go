@@ -37,37 +37,26 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 		return
 	}
 	took := now.Sub(x.Start)
-	serverError := x.Result.IsServerError()
 	latency := took - x.Attempt.Relayed
-	failed := err != nil || x.Result.Problem != nil || serverError
+	failed := hasFailed(x, err)
+	// Logs, traces and records also keep the errors that are no failures, such as rejections and maintenance.
+	isBroken := failed || err != nil || x.Result.IsServerError()
+	hasError := isBroken || x.Result.Problem != nil
 	slow := latency >= rec.Selection.Slow
-	if rec.Selection.selects(failed, slow) && (failed || !isSkipped(x)) {
+	if rec.Selection.selects(hasError, slow) && (hasError || !isSkipped(x)) {
 		rec.writeAccessLine(x, err, took)
 	}
-	traced := rec.Traced != nil &&
-		(x.Trace.Sampled || err != nil || serverError)
-	_, cut := exchange.IsIncomplete(err)
-	counted := telemetry.Request{
-		Took:   latency,
-		Failed: cut || serverError,
-		Status: x.Result.Status,
-		In:     x.Result.BytesIn,
-		Out:    x.Result.BytesOut,
-	}
-	counted.Rejected = isRejected(x)
-	counted.Waited = upstreamWait(x)
-	isIntended := (counted.Failed || counted.Rejected) && isAsConfigured(x)
-	counted.Excused = isIntended || (x.Trial != nil && x.Table == x.Trial.Live) // a trial is judged by itself
+	traced := rec.Traced != nil && (x.Trace.Sampled || isBroken)
 	if traced || rec.Requests != nil {
 		rec.record(x, err, took)
-		x.Scratch.Record.Failed = counted.Failed && !counted.Rejected && !isIntended
+		x.Scratch.Record.Failed = failed
 	}
 	if traced {
 		addTargets(&x.Scratch.Record, x)
 		rec.Traced(&x.Scratch.Record)
 	}
 	if rec.Requests != nil {
-		rec.Requests.Put(&x.Scratch.Record, failed || slow)
+		rec.Requests.Put(&x.Scratch.Record, hasError || slow)
 	}
 	if x.Link {
 		return // the gateway that received it from the client counts it
@@ -81,7 +70,7 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 	if x.Trial != nil {
 		countTrial(x, err, took)
 	}
-	traffic.AddRequest(counted)
+	traffic.AddRequest(counted(x, latency, failed))
 	if x.Target != nil {
 		region := rec.Region
 		if x.Attempt.Endpoint != nil {
@@ -106,6 +95,25 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 	if x.Attempt.Duration > 0 {
 		durations.Upstream.Observe(x.Attempt.Duration)
 	}
+}
+
+// counted returns what the rates and the doctor count of a request.
+func counted(x *exchange.Exchange, latency time.Duration, failed bool) telemetry.Request {
+	r := telemetry.Request{
+		Took:     latency,
+		Failed:   failed,
+		Status:   x.Result.Status,
+		In:       x.Result.BytesIn,
+		Out:      x.Result.BytesOut,
+		Rejected: isRejected(x),
+		OnTrial:  x.Trial != nil && x.Table == x.Trial.Live,
+		Waited:   upstreamWait(x),
+	}
+	r.Excused = (r.Rejected || x.Result.IsServerError()) && isAsConfigured(x)
+	if isAbandoned(x) {
+		r.Status = 0 // as 499, it would also count among the client errors
+	}
+	return r
 }
 
 // isGatewayProbe reports whether x is the "OPTIONS *" with which another gateway finds out whether this one responds.
@@ -186,6 +194,9 @@ func (rec *Recorder) record(x *exchange.Exchange, err error, took time.Duration)
 	}
 	if x.Result.Problem != nil {
 		r.Detail = x.Result.Problem.Detail
+	}
+	if isAbandoned(x) {
+		r.Detail = "The client gave up waiting for a response."
 	}
 }
 

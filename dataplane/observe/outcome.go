@@ -10,6 +10,21 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
+// hasFailed is the only definition of a failed request. The records, the rates, the metric and the access log all get
+// its answer. err is the error that has ended the response.
+func hasFailed(x *exchange.Exchange, err error) bool {
+	_, isTruncated := exchange.IsIncomplete(err)
+	if !isTruncated && !x.Result.IsServerError() && !isAbandoned(x) {
+		return false
+	}
+	return !isRejected(x) && !isAsConfigured(x)
+}
+
+// isAbandoned reports whether the client has got no response, because it gave up waiting for the upstream.
+func isAbandoned(x *exchange.Exchange) bool {
+	return x.Attempt.Abandoned && x.Result.Status == exchange.StatusClientClosed
+}
+
 // isRejected reports whether a request got a client error. A client that has disconnected got none. A request for an
 // unknown gRPC method or HTTP version counts as rejected, although its status is a server error.
 func isRejected(x *exchange.Exchange) bool {

@@ -22,9 +22,9 @@ func countTrial(x *exchange.Exchange, err error, took time.Duration) {
 	isGone := errors.Is(err, exchange.ErrClientClosed) ||
 		(err != nil && !cut) ||
 		x.Result.Status == exchange.StatusClientClosed
-	isAbandoned := x.Result.Status == exchange.StatusClientClosed && took >= abandonedAfter
+	hasGivenUp := x.Result.Status == exchange.StatusClientClosed && took >= abandonedAfter
 	isCompared := x.TrialBucket >= 0 && t.Counter != nil
-	if !isCompared || (isGone && !isAbandoned) {
+	if !isCompared || (isGone && !hasGivenUp) {
 		return
 	}
 	if p := x.Result.Problem; p != nil && p.Code == problem.Maintenance {
@@ -32,7 +32,7 @@ func countTrial(x *exchange.Exchange, err error, took time.Duration) {
 	}
 	r := trial.Request{Bucket: x.TrialBucket, Latency: comparableLatency(x), RequestID: x.RequestID}
 	switch {
-	case cut || isAbandoned || x.Result.IsServerError():
+	case cut || hasGivenUp || x.Result.IsServerError():
 		r.Outcome = trial.Failed
 	case x.Result.Status >= 400 || x.Result.GRPCStatus > grpc.Canceled:
 		r.Outcome = trial.Refused

@@ -146,6 +146,7 @@ func Describe(node config.Identity, r *telemetry.Record) api.RequestRecord {
 		Cache:         r.Cache,
 		Attempts:      []api.RequestAttempt{},
 		Status:        r.Status,
+		Failed:        r.Failed,
 		Error:         r.Error,
 		Detail:        r.Detail,
 		GRPCStatus:    r.GRPCStatus,
