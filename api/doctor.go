@@ -53,6 +53,8 @@ type Incident struct {
 	Status          string    `json:"status,omitempty"`            // The commonest status or error code of the failed requests.
 	FailedPerSecond float64   `json:"failed_per_second,omitempty"` // The requests per second that currently fail because of the incident.
 	Parts           []Finding `json:"parts"`                       // The further findings that have this cause.
+
+	Upstreams []string `json:"upstreams,omitempty"` // All upstreams that the incident concerns, ordered by name.
 }
 
 // Check is the result of one check.

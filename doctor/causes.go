@@ -291,13 +291,22 @@ func (s *troubleSorter) add(f api.Finding) {
 	}
 }
 
-// cluster has the services whose trouble is of one kind, and began together in one place.
+// cluster has the services whose trouble is of one kind and has one symptom, and began together in one place.
 type cluster struct {
 	kind     string
+	symptom  symptom
 	region   string // empty for several regions
 	began    time.Time
 	members  []*trouble
 	services int
+}
+
+// resembles reports whether the services of two clusters began to have the same trouble together, wherever that was.
+func (c *cluster) resembles(other *cluster) bool {
+	if c.kind == "" || c.kind != other.kind {
+		return false
+	}
+	return c.symptom.resembles(other.symptom) && areClose(c.began, other.began)
 }
 
 // mergeServices returns the troubles, with one trouble for many services that began to have the same trouble together.
@@ -310,7 +319,8 @@ func (r Survey) mergeServices(troubles []*trouble) (all []*trouble) {
 		// If services fail everywhere, those with requests in only one region seem to fail only there.
 		for _, c := range clusters {
 			isVisible := slices.ContainsFunc(c.members, (*trouble).affectsRequests)
-			if c.region != "" && c.kind == wide.kind && isVisible && areClose(c.began, wide.began) {
+			if c.region != "" && isVisible && c.resembles(wide) {
+				wide.symptom = cmp.Or(wide.symptom, c.symptom)
 				wide.members = append(wide.members, c.members...)
 				c.members = nil
 			}
@@ -330,22 +340,20 @@ func (r Survey) mergeServices(troubles []*trouble) (all []*trouble) {
 	return all
 }
 
-// clusters sorts troubles by their kind, place and start. A trouble without a kind is alone in its cluster.
+// clusters sorts troubles by their kind, symptom, place and start. A trouble without a kind is alone in its cluster.
 func (r Survey) clusters(troubles []*trouble) (all []*cluster) {
 	for _, t := range troubles {
-		own := &cluster{kind: t.kind(), began: t.began(r.Now)}
+		own := &cluster{kind: t.kind(), symptom: t.symptom(), began: t.began(r.Now)}
 		if regions := t.regions(); len(regions) == 1 {
 			own.region = regions[0]
 		}
-		i := slices.IndexFunc(all, func(c *cluster) bool {
-			isAlike := c.kind != "" && c.kind == own.kind && c.region == own.region
-			return isAlike && areClose(c.began, own.began)
-		})
+		i := slices.IndexFunc(all, func(c *cluster) bool { return c.region == own.region && c.resembles(own) })
 		if i < 0 {
 			i = len(all)
 			all = append(all, own)
 		}
 		c := all[i]
+		c.symptom = cmp.Or(c.symptom, own.symptom)
 		c.began = earlier(c.began, own.began)
 		c.members = append(c.members, t)
 		c.services += len(t.services())

@@ -129,6 +129,9 @@ func TestAFailingEndpointNamesAllUpstreamsThatShareIt(t *testing.T) {
 		})
 	}
 	got := wantIncidents(t, r, [2]string{"harming", "upstreams checkout, payments: 100 % of the requests"})
+	if want := []string{"checkout", "payments"}; !slices.Equal(got[0].Upstreams, want) {
+		t.Errorf("got the upstreams %q, want %q", got[0].Upstreams, want)
+	}
 	if strings.Contains(got[0].Requests, "upstream") {
 		t.Errorf("the query %q lists the requests of only one upstream", got[0].Requests)
 	}
@@ -349,4 +352,55 @@ func TestALateVerdictKeepsAServiceInItsIncident(t *testing.T) {
 	addUnhealthy(a, 4, 1)
 	a.Upstreams[len(a.Upstreams)-1].Failing = []api.RegionShare{{Region: "us", Failing: true, Since: now}}
 	wantIncidents(t, r, [2]string{"contained", "4 services are failing in us"})
+}
+
+func TestServicesShareAnIncidentOnlyIfTheyHaveTheSameSymptom(t *testing.T) {
+	for name, nodes := range map[string][]int{"in one region": {2}, "in all regions": {0, 2}} {
+		t.Run(name, func(t *testing.T) {
+			r := well()
+			statuses := []string{"500", "503", "INTERNAL", "500", trend.NoResponse, "upstream_timeout", trend.NoResponse}
+			for _, node := range nodes {
+				for i, status := range statuses {
+					addFailures(&r.Answers[node], fmt.Sprint("app", i), status, time.Minute)
+				}
+			}
+			addFailures(&r.Answers[2], "thumbs", "connect_failure", time.Minute)
+			wantIncidents(t, r,
+				[2]string{"harming", "4 services began to fail together with 500"},
+				[2]string{"harming", "3 services began to fail together with no response"},
+				[2]string{"harming", "upstream thumbs"})
+		})
+	}
+}
+
+func TestAServiceWithoutRecordsJoinsTheServicesThatFailWithIt(t *testing.T) {
+	r := well()
+	for i, status := range []string{"", "500", "500"} {
+		addFailures(&r.Answers[0], fmt.Sprint("app", i), status, time.Minute)
+	}
+	wantIncidents(t, r, [2]string{"harming", "3 services began to fail together with 500"})
+}
+
+func TestAnIncidentBeginsWithAllItsRegions(t *testing.T) {
+	r := well()
+	for _, node := range []int{0, 2} {
+		a := &r.Answers[node]
+		failing := []api.RegionShare{{Region: a.Region, Failing: true, Since: now}}
+		a.Upstreams = append(a.Upstreams, doctor.Upstream{Name: "shop", Failing: failing})
+	}
+	wantIncidents(t, r, [2]string{"contained", "shop has problems in all regions; for example, shop is failing in eu"})
+}
+
+func TestServicesBehindOneAddressHaveAnIncidentForEachSymptom(t *testing.T) {
+	r := well()
+	a := &r.Answers[0]
+	for _, failure := range [][2]string{{"checkout", "500"}, {"payments", trend.NoResponse}} {
+		service, status := failure[0], failure[1]
+		addFailures(a, service, status, time.Minute)
+		a.Errors = append(a.Errors, doctor.Failure{
+			Route: service, Upstream: service, Error: status, Count: 210, Last: now,
+			Attempted: 210, Endpoint: "http://ingress", AtEndpoint: 210,
+		})
+	}
+	wantIncidents(t, r, [2]string{"harming", "500 on route checkout,"}, [2]string{"harming", "no response on route payments,"})
 }

@@ -42,8 +42,8 @@ type failureGroup struct {
 	example   Failure // the commonest failure, with its latest request
 }
 
-// groupFailures groups the routes with failed requests by the endpoint that fails, or else by their upstream, or else
-// by the gateway's error. The group with the highest share comes first.
+// groupFailures groups the routes with failed requests by the endpoint that fails and its symptom, or else by their
+// upstream, or else by the gateway's error. The group with the highest share comes first.
 func groupFailures(routes []*routeShares) (all []*failureGroup) {
 	endpoints := failingEndpoints(routes)
 	byCause := map[string]*failureGroup{}
@@ -52,7 +52,11 @@ func groupFailures(routes []*routeShares) (all []*failureGroup) {
 			continue
 		}
 		f := commonestFailure(route)
-		cause := cmp.Or(endpoints[f.Upstream], f.Upstream, " "+cmp.Or(f.Error, " "+route.Name))
+		cause := cmp.Or(f.Upstream, " "+cmp.Or(f.Error, " "+route.Name))
+		if endpoint := endpoints[f.Upstream]; endpoint != "" {
+			// One address, such as an ingress, can have unrelated services behind it.
+			cause = fmt.Sprint(endpoint, " ", symptomOf(cmp.Or(route.Outage.Status, f.Error)))
+		}
 		if byCause[cause] == nil {
 			byCause[cause] = &failureGroup{endpoint: endpoints[f.Upstream]}
 			all = append(all, byCause[cause])

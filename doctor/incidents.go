@@ -52,6 +52,7 @@ func (r Survey) incidentOf(t *trouble) api.Incident {
 	incident := api.Incident{
 		State:           t.state(),
 		Regions:         t.regions(),
+		Upstreams:       t.services(),
 		Status:          commonestStatus(t.withOutage()),
 		FailedPerSecond: math.Round(100*t.failureRate()) / 100,
 	}
@@ -65,9 +66,7 @@ func (r Survey) incidentOf(t *trouble) api.Incident {
 		lead := t.lead()
 		incident.Finding = parts[lead]
 		parts = slices.Delete(parts, lead, lead+1)
-		if incident.FailedPerSecond > 0 {
-			incident.What += "; " + t.rateText(incident) + r.inRegions(incident.Regions)
-		}
+		incident.What = r.headline(t, incident)
 	}
 	if incident.Code != api.FindingHarmfulChange {
 		incident.Since = t.began(r.Now)
@@ -78,6 +77,24 @@ func (r Survey) incidentOf(t *trouble) api.Incident {
 	incident.Amount = t.failureRate() + t.slowRate()
 	incident.Parts = limitFindings(parts, maxParts)
 	return incident
+}
+
+// headline returns the text of an incident that is named after one of its findings. The text names all regions of the
+// incident, so that the reader does not move the requests to a region with the same trouble.
+func (r Survey) headline(t *trouble, incident api.Incident) string {
+	what := incident.What
+	where := r.inRegions(incident.Regions)
+	isOneOfSeveral := incident.Region != "" && incident.Upstream != "" && len(incident.Regions) > 1
+	if isOneOfSeveral {
+		what = incident.Upstream + " has problems" + where + "; for example, " + what
+	}
+	switch {
+	case incident.FailedPerSecond > 0:
+		what += "; " + t.rateText(incident) + where
+	case incident.Code == api.FindingRequestsFailing && where != "":
+		what += "; they failed" + where
+	}
+	return what
 }
 
 // state judges by the latest requests, because a finding counts failures for five minutes.
@@ -176,18 +193,18 @@ func lostRegionFinding(t *trouble, incident api.Incident) api.Finding {
 func (r Survey) servicesFinding(t *trouble, incident api.Incident) api.Finding {
 	found := api.Finding{Code: t.kind(), Next: showStatus}
 	filter := api.RequestFilter{Since: listedFor}
-	var symptom string
+	var predicate string
 	switch {
 	case found.Code == endpointsUnhealthy:
-		symptom = "have unhealthy endpoints"
+		predicate = "have unhealthy endpoints"
 	case found.Code == servicesSlow:
-		symptom = "have become slow"
+		predicate = "have become slow"
 		filter.SlowerThan = t.slow[0].SlowFrom
 	case len(t.failing) > 0 || incident.State == api.IncidentOver:
-		symptom = "began to fail together" + withStatus(incident.Status)
+		predicate = "began to fail together" + withStatus(incident.Status)
 		filter.Status = "failed"
 	default:
-		symptom = "are failing" + withStatus(incident.Status)
+		predicate = "are failing" + withStatus(incident.Status)
 	}
 	if filter.Status != "" || filter.SlowerThan > 0 {
 		found.Next = listRequests(filter)
@@ -195,7 +212,7 @@ func (r Survey) servicesFinding(t *trouble, incident api.Incident) api.Finding {
 	}
 	services := t.services()
 	found.What = fmt.Sprintf("%d services %s%s (%s)%s",
-		len(services), symptom, r.inRegions(incident.Regions), joinSome(services), t.outcome(incident))
+		len(services), predicate, r.inRegions(incident.Regions), joinSome(services), t.outcome(incident))
 	if found.Code != endpointsUnhealthy && incident.State != api.IncidentOver {
 		found.What += "; look for something that they share, such as a database or a network"
 	}

@@ -15,6 +15,9 @@ type Outage struct {
 	Region string `json:"region,omitempty"` // the region in which most requests have failed, if that is known
 }
 
+// NoResponse is the status of the requests whose clients have given up waiting.
+const NoResponse = "no response"
+
 // These bounds separate an outage from stray errors.
 const (
 	minOutageFailures = 3

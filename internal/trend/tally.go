@@ -8,7 +8,7 @@ type Kind int
 // The kinds of requests.
 const (
 	All      Kind = iota
-	Failed        // with a server error, or with an incomplete response
+	Failed        // with a server error, with an incomplete response, or without a response
 	Rejected      // with a client error
 	Slow          // much slower than is usual for the route
 	kinds

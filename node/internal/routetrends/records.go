@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/problem"
 	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/internal/trend"
@@ -99,6 +100,9 @@ func brokenAttempts(r *telemetry.Record) int {
 
 // causeOf returns why a request failed. The outcome of the last attempt says more than the error of the whole request.
 func causeOf(r *telemetry.Record) string {
+	if isAbandoned(r) {
+		return trend.NoResponse
+	}
 	if brokenAttempts(r) > 0 {
 		last := r.Attempts[len(r.Attempts)-1]
 		return last.Endpoint + ": " + last.Outcome
@@ -109,8 +113,16 @@ func causeOf(r *telemetry.Record) string {
 	return strings.TrimSuffix(strconv.Itoa(r.Status)+" "+r.Error+": "+strings.TrimSuffix(r.Detail, "."), ": ")
 }
 
+// isAbandoned reports whether a request has failed because its client gave up waiting.
+func isAbandoned(r *telemetry.Record) bool {
+	return r.Failed && r.Status == exchange.StatusClientClosed
+}
+
 // errorOf returns the gateway's error code, or else the status that the service has sent.
 func errorOf(r *telemetry.Record) string {
+	if isAbandoned(r) {
+		return trend.NoResponse
+	}
 	if r.Error == "" && r.Status < 400 && r.GRPCStatus != "" {
 		return r.GRPCStatus
 	}
