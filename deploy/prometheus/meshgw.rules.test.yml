@@ -353,6 +353,27 @@ tests:
               summary: "Region eu sends 100% of its requests for upstream u to region us."
               next: "meshgw status --upstream u shows what is wrong with the endpoints in eu"
 
+  # A drain silences only its own region and upstream, in its own mesh.
+  - interval: 15s
+    input_series:
+      - {series: 'meshgw_region_drained{job="live", instance="a", region="eu"}', values: '1x20'}
+      - {series: 'meshgw_region_drained{job="live", instance="a", region="us", upstream="moved"}', values: '1x20'}
+      - {series: 'meshgw_region_drained{job="staging", instance="s", region="us"}', values: '1x20'}
+      - {series: 'meshgw_failover_ratio{job="live", instance="a", upstream="lost", from="eu", to="ap"}', values: '1x20'}
+      - {series: 'meshgw_failover_ratio{job="live", instance="b", upstream="lost", from="us", to="ap"}', values: '1x20'}
+      - {series: 'meshgw_failover_ratio{job="live", instance="b", upstream="moved", from="us", to="ap"}', values: '1x20'}
+      - {series: 'meshgw_upstream_endpoints{job="live", instance="a", upstream="lost", region="eu", state="closed"}', values: '1x20'}
+      - {series: 'meshgw_upstream_endpoints{job="live", instance="a", upstream="lost", region="us", state="open"}', values: '1x20'}
+      - {series: 'meshgw_upstream_endpoints{job="live", instance="a", upstream="moved", region="us", state="closed"}', values: '1x20'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: MeshgwFailover
+        exp_alerts:
+          - exp_labels: {severity: warning, upstream: lost, from: us, to: ap}
+            exp_annotations:
+              summary: "Region us sends 100% of its requests for upstream lost to region ap."
+              next: "meshgw status --upstream lost shows what is wrong with the endpoints in us"
+
   - interval: 15s
     input_series:
       - {series: 'meshgw_upstream_pending{instance="a", upstream="u"}', values: '600x20'}

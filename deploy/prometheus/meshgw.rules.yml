@@ -103,8 +103,8 @@ groups:
           summary: "An edit of the route table was overwritten by a concurrent edit."
           next: "meshgw routes history shows both: apply the overwritten objects again"
 
-      # These are the failures that the doctor counts: they include gRPC errors, but not planned maintenance. For a node
-      # that lacks the metric, the responses with a 5xx status count instead.
+      # These are the failures that all views count: they include gRPC errors and abandoned requests, but not planned
+      # maintenance. For a node that lacks the metric, the responses with a 5xx status count instead.
       - record: route:meshgw_failed_requests:rate1m
         expr: |
           sum by (route) (
@@ -194,9 +194,13 @@ groups:
           summary: "Upstream {{ $labels.upstream }} has no endpoint in service in any region."
           next: "meshgw status"
 
-      - alert: MeshgwFailover # only if the region has endpoints of its own
+      - alert: MeshgwFailover # only if the region has endpoints of its own, and is not drained
         expr: |
-          max by (upstream, from, to) (meshgw_failover_ratio) > 0
+          max by (upstream, from, to) (
+            meshgw_failover_ratio
+              unless on (job, from) label_replace(meshgw_region_drained{upstream=""}, "from", "$1", "region", "(.+)")
+              unless on (job, from, upstream) label_replace(meshgw_region_drained, "from", "$1", "region", "(.+)")
+          ) > 0
             and on (upstream, from) label_replace(count by (upstream, region) (meshgw_upstream_endpoints), "from", "$1", "region", "(.+)")
         for: 1m
         labels: {severity: warning}

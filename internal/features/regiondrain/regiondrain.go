@@ -46,7 +46,7 @@ func New(node *filter.Host, topology Topology) filter.Feature {
 		Services: map[string]filter.Service{confirmService: s.confirm},
 		Calls:    a.calls(),
 		Status:   func() any { return scopesOf(s.list()) },
-		Metrics: []prometheus.Collector{prometheus.NewGaugeFunc(
+		Metrics: []prometheus.Collector{newDrainCollector(s), prometheus.NewGaugeFunc(
 			prometheus.GaugeOpts{
 				Name: "meshgw_region_drains",
 				Help: "Number of drains of regions. A drain applies to all upstreams, or to one.",

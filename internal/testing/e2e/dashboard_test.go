@@ -21,9 +21,13 @@ func TestTheDashboardShowsOnlyTheChosenMesh(t *testing.T) {
 		Program: filepath.Join(bin, "meshgw"), Name: "production",
 		Routes: "routes: [{name: a, respond: {status: 200}}]",
 	})
+	broken := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusInternalServerError)
+	}))
+	defer broken.Close()
 	staging := nodetest.Start(t, nodetest.Config{
 		Program: filepath.Join(bin, "meshgw"), Name: "staging",
-		Routes: "routes: [{name: a, respond: {status: 500}}]",
+		Routes: `{upstreams: [{name: a, endpoints: ["` + broken.URL + `"]}], routes: [{name: a, upstream: a}]}`,
 	})
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
@@ -35,7 +39,7 @@ func TestTheDashboardShowsOnlyTheChosenMesh(t *testing.T) {
 		"staging":    {staging.Listen.Admin},
 		"other":      {other.Listener.Addr().String()},
 	})
-	errorRatios := regexp.MustCompile(`^sum\(rate\(meshgw_requests_total.*5\.\.`)
+	errorRatios := regexp.MustCompile(`^sum\(rate\(meshgw_failed_requests_total`)
 	for job, ratio := range map[string]string{"production": "0", "staging": "1"} {
 		poll.NoError(t, "the panel Errors shows "+ratio+" for "+job, func() error {
 			for _, node := range []*nodetest.Node{production, staging} {
