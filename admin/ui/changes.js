@@ -25,15 +25,21 @@ function draw() {
 }
 
 function make(c) {
+  const action = c === history[0] ? el("span", { class: "soft" }, "current") : actionButton("Roll back", () => rollBack(c.id), `to version ${c.version}`);
+  return changeItem(c, c.version, action);
+}
+
+// changeItem returns the list item of a version, which it calls by the given name.
+export function changeItem(c, name, ...actions) {
   const summary = el("summary", {}, summaryOf(c.changes));
   if (c.conflict) summary.append(" ", el("span", { class: "bad" }, "partly overwritten by a concurrent edit"));
   const about = [c.message, c.by ? `by ${c.by}` : "", `at ${c.node}`].filter(Boolean).join(" · ");
   return el(
     "li",
     { class: "change" },
-    el("div", {}, el("strong", {}, `version ${c.version}`), " ", el("time", { class: "soft", datetime: c.at }, moment(c.at))),
+    el("div", {}, el("strong", {}, `version ${name}`), " ", el("time", { class: "soft", datetime: c.at }, moment(c.at))),
     el("div", {}, el("p", {}, about), el("details", {}, summary, ...diffs(c.changes))),
-    c === history[0] ? el("span", { class: "soft" }, "current") : actionButton("Roll back", () => rollBack(c.id), `to version ${c.version}`),
+    ...actions,
   );
 }
 

@@ -1,5 +1,28 @@
-// Tells endpoints that are broken from endpoints that are meant to be out of service.
+// Tells endpoints that are broken from endpoints that are meant to be out of service, and says why.
+
+import { few, lasting } from "./format.js";
 
 export const isResting = (e) => e.state === "asleep" || e.state === "starting"; // until requests need it
 export const isStandby = (e) => e.state === "standby"; // a replica, which is meant to fail its strict health check
 export const isOut = (e) => !e.healthy && e.weight > 0 && !isResting(e) && !isStandby(e);
+
+export const regionOf = (e) => e.region || "all";
+export const toneOf = (e) => (e.weight === 0 || isResting(e) || isOut(e) ? "warn" : "good");
+
+const drainWord = (e) => (e.keeps_sessions ? "sessions only" : "drained");
+export const wordOf = (e) => (e.weight === 0 ? drainWord(e) : isResting(e) || isStandby(e) ? e.state : e.healthy ? "healthy" : "unhealthy");
+
+// causeOf says why an endpoint is unhealthy, as the doctor does: without the node that has
+// found it, since all are listed.
+function causeOf({ state, ruled_out_by: ruledOutBy, failure }) {
+  const isBreaker = ruledOutBy === "breaker";
+  if (ruledOutBy === "health_check" || (!isBreaker && state === "unhealthy")) return failure || "its health check fails"; // the state is shown already
+  const word = isBreaker || state === "open" || state === "half_open" ? "its circuit breaker is open" : state;
+  return failure ? `${word} (${failure})` : word;
+}
+
+export function reasonOf(e) {
+  const own = e.healthy || isResting(e) ? "" : `${causeOf(e)}${e.since ? ` for ${lasting(Date.now() - Date.parse(e.since))}` : ""}`;
+  const nodes = (e.verdicts ?? []).map((v) => v.node);
+  return [e.backup ? "backup" : "", own, nodes.length > 0 ? `reported by ${few(nodes)}` : ""].filter(Boolean).join(" · ");
+}

@@ -40,6 +40,9 @@ export function moment(time) {
   return at.toDateString() === new Date().toDateString() ? clock(at) : `${at.toLocaleDateString([], { day: "numeric", month: "short" })} ${clock(at)}`;
 }
 
+// dateAndTime is for times that may be months away.
+export const dateAndTime = (time) => new Date(time).toLocaleString([], { dateStyle: "medium", timeStyle: "short", hourCycle: "h23" });
+
 export const short = (digest) => digest.slice(0, 12);
 
 // few joins up to four names; of more it counts the rest.

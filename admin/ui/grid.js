@@ -2,14 +2,16 @@
 // them side by side, and a phone always has the names of the regions in view.
 
 import { byID, el, fill, hint, keyed, put } from "./dom.js";
+import { isDrained } from "./drains.js";
 import { byName, count, several } from "./format.js";
 import { cellOf, servicesOf } from "./gridcells.js";
+import { linkTo } from "./links.js";
 import { requestsAddress } from "./requests.js";
 import { isExactly, matches, onSearch, rowsOf, showRest } from "./search.js";
 import { Order } from "./sorting.js";
 
 const rowsPerTable = 10;
-const severities = { bad: 3, warn: 2, good: 1, idle: 0, unknown: 0 };
+const severities = { bad: 4, warn: 3, drained: 2, good: 1, idle: 0, unknown: 0 };
 const phone = matchMedia("(max-width: 44rem)"); // as in the style sheets
 
 let services; // undefined until the route table has loaded
@@ -48,8 +50,12 @@ function regionsNow() {
 }
 
 function rowOfService(service, regions) {
-  const cells = regions.map((region) => ({ region: region.name, ...cellOf(service, region, upstreams.get(service.upstream), traffic.seconds) }));
-  const severity = Math.max(0, ...cells.map((cell) => severities[cell.level]));
+  const cells = regions.map((region) => ({
+    region: region.name,
+    isDrained: service.upstream !== undefined && isDrained(region.name, service.upstream),
+    ...cellOf(service, region, upstreams.get(service.upstream), traffic.seconds),
+  }));
+  const severity = Math.max(0, ...cells.map((cell) => Math.max(severities[cell.level], cell.isDrained ? severities.drained : 0)));
   const errors = severity >= severities.warn ? cells.reduce((sum, cell) => sum + cell.errors, 0) : 0;
   return { ...service, cells, severity, errors };
 }
@@ -64,7 +70,7 @@ function draw() {
   const troubled = found.filter((row) => row.severity >= severities.warn).length;
   const shown = rowsOf(found.length, troubled, phone.matches ? rowsPerTable : 3 * rowsPerTable, "services");
 
-  const columns = JSON.stringify(regions.map((r) => [r.name, !r.routes]));
+  const columns = JSON.stringify(regions.map((r) => [r.name, !r.routes, isDrained(r.name)]));
   const tables = Map.groupBy(found.slice(0, shown), (_, i) => Math.floor(i / rowsPerTable));
   byID("grid").style.setProperty("--regions", regions.length);
   update([...tables].map(([i, some]) => ({ key: `${i} ${columns}`, regions, rows: some })));
@@ -77,10 +83,11 @@ function draw() {
 }
 
 function makeTable({ regions }) {
-  const heads = regions.map((r) => el("th", { scope: "col" }, r.name, r.routes ? "" : el("small", { class: "warn" }, "no response")));
+  const notesOf = (r) => [isDrained(r.name) && "drained", !r.routes && "no response"].filter(Boolean);
+  const heads = regions.map((r) => el("th", { scope: "col" }, r.name, ...notesOf(r).map((note) => el("small", { class: "warn" }, note))));
   const body = el("tbody");
   const block = el("div", {}, el("table", {}, el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "Service"), ...heads)), body));
-  const makeRow = (row) => el("tr", {}, el("th", { scope: "row", title: row.name }, row.name), ...regions.map(() => el("td")));
+  const makeRow = (row) => el("tr", {}, el("th", { scope: "row", title: row.name }, linkTo("service", row.name)), ...regions.map(() => el("td")));
   block.updateRows = keyed(body, (row) => row.key, makeRow, (tr, row) => row.cells.forEach((cell, i) => changeCell(tr.cells[i + 1], cell, row.name)));
   return block;
 }
@@ -88,7 +95,8 @@ function makeTable({ regions }) {
 function changeCell(td, cell, name) {
   fill(td, Boolean(cell.conditions), () => [el(cell.conditions ? "a" : "span")]);
   const content = td.firstChild;
-  put(content, cell.text, cell.level);
+  fill(content, `${cell.text} ${cell.isDrained}`, () => [cell.text, cell.isDrained ? el("small", {}, "drained") : ""]);
+  content.className = cell.level;
   hint(content, `${name} in ${cell.region}: ${cell.about}`);
   if (cell.conditions) content.href = requestsAddress(cell.conditions);
 }

@@ -59,7 +59,7 @@ function successOf(failed) {
 }
 
 // faultOf says what is wrong with the endpoints of an upstream in a region, if anything.
-function faultOf(upstream, region) {
+export function faultOf(upstream, region) {
   const endpoints = upstream?.endpoints ?? [];
   const isHere = (e) => !e.region || e.region === region;
   const serves = (e) => e.healthy && e.weight > 0;

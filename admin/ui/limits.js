@@ -2,6 +2,7 @@
 
 import { byID, el, fill, keyed, put, rowOf } from "./dom.js";
 import { byName, count, rate, several } from "./format.js";
+import { linkTo } from "./links.js";
 import { requestsLink } from "./requests.js";
 import { matches, onSearch, rowsOf, showRest } from "./search.js";
 
@@ -45,7 +46,7 @@ const rejectedRate = (l) => (l.rejected ?? []).reduce((sum, c) => sum + c.rps, 0
 
 function rejectedLine(c) {
   const conditions = { ...(c.tenant ? { tenant: c.tenant } : { client: c.client_ip }), status: 429 };
-  return el("p", {}, el("strong", {}, subjectOf(c)), ` ${rate(c.rps)}/s`, requestsLink(conditions, subjectOf(c), several(c.requests, "request")));
+  return el("p", {}, el("strong", {}, ...(c.tenant ? ["tenant=", linkTo("tenant", c.tenant)] : [subjectOf(c)])), ` ${rate(c.rps)}/s`, requestsLink(conditions, subjectOf(c), several(c.requests, "request")));
 }
 
 const clientOf = (k) => k.of || (k.kind === "concurrency" ? "concurrent requests" : "all requests");

@@ -6,7 +6,8 @@ import { matches, onSearch, rowsOf, showRest } from "./search.js";
 
 // list returns the function that shows the rows of the section for this noun. A row has a key and cells, and
 // isProblem if it must stay visible in a long list. A cell is a text, or a state as [word, class].
-// If a row has a function link, the last column has the element that it returns.
+// If a row has a function link, the last column has the element that it returns. The function title does the same
+// for the first column.
 export function list(noun, classes) {
   const section = `${noun}s`;
   const update = keyed(byID(`${section}-body`), (row) => row.key, () => rowOf(classes), change);
@@ -26,6 +27,7 @@ export function list(noun, classes) {
 }
 
 function change(tr, row) {
+  if (row.title) fill(tr.firstChild, row.key, () => [row.title()]); // it has the text of the first cell, so put keeps it
   row.cells.forEach((cell, i) => (Array.isArray(cell) ? pill(tr.cells[i], ...cell) : put(tr.cells[i], cell)));
   if (row.link) fill(tr.lastChild, row.key, () => [row.link()]);
 }

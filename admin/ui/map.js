@@ -2,7 +2,8 @@
 // region to those that serve for it. On narrow screens the same is text.
 
 import { byID, el, fill, keyed, put } from "./dom.js";
-import { byName, millis, rate, several } from "./format.js";
+import { drainedUpstreams, isDrained } from "./drains.js";
+import { byName, few, millis, rate, several } from "./format.js";
 import { isFailing } from "./harm.js";
 import { standing } from "./member.js";
 import { find } from "./search.js";
@@ -47,11 +48,11 @@ function draw() {
 }
 
 function make() {
-  return el("li", { class: "region" }, el("p", { class: "title" }, el("strong"), el("span")), el("p", { class: "dots" }), el("p", { class: "numbers" }), el("p", { class: "flows soft" }));
+  return el("li", { class: "region" }, el("p", { class: "title" }, el("strong"), el("span")), el("p", { class: "dots" }), el("p", { class: "numbers" }), el("p", { class: "flows soft" }), el("p", { class: "drained warn" }));
 }
 
 function change(card, r) {
-  const [title, dots, numbers, flows] = card.children;
+  const [title, dots, numbers, flows, drained] = card.children;
   const out = r.nodes.filter((m) => !standing(m).inService).length;
   put(title.firstChild, r.name);
   put(title.lastChild, out === 0 ? several(r.nodes.length, "node") : out === r.nodes.length ? `none of ${out} serving` : `${out} of ${r.nodes.length} not serving`, out > 0 ? "warn" : "soft");
@@ -60,6 +61,8 @@ function change(card, r) {
   const rates = r.now;
   put(numbers, rates ? `${rate(rates.rps)} requests/s · ${rate(rates.errors)} errors/s${rates.rps > 0 ? ` · p99 ${millis(rates.p99_ms)}` : ""}` : "no node reports its requests", isFailing(rates?.errors, rates?.rps) ? "numbers bad" : "numbers");
   put(flows, [...r.to.map((f) => `sends ${rate(f.rps)}/s to ${f.region}`), ...r.from.map((f) => `serves ${rate(f.rps)}/s for ${f.region}`)].join(" · "));
+  const upstreams = drainedUpstreams(r.name);
+  put(drained, isDrained(r.name) ? "drained" : upstreams.length > 0 ? `drained for ${few(upstreams)}` : "");
 }
 
 // The keyboard skips the dots, since the list of nodes has the same.

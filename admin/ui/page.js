@@ -5,6 +5,7 @@ import * as cache from "./cache.js";
 import { showBans } from "./clients.js";
 import * as dns from "./dns.js";
 import { byID, put } from "./dom.js";
+import * as drains from "./drains.js";
 import { showEvents } from "./events.js";
 import * as figures from "./figures.js";
 import { clock, few } from "./format.js";
@@ -19,10 +20,12 @@ import * as nodes from "./nodes.js";
 import { showDoctor } from "./problems.js";
 import { listNamed } from "./requests.js";
 import * as routes from "./routes.js";
+import * as service from "./service.js";
 import { showFindings } from "./sorting.js";
 import * as storedTenants from "./storedtenants.js";
 import { follow, onToken } from "./stream.js";
 import * as table from "./table.js";
+import * as tenant from "./tenant.js";
 import { traceNamed } from "./trace.js";
 import { showTrial } from "./trial.js";
 import * as upstreams from "./upstreams.js";
@@ -40,6 +43,7 @@ const topics = {
     put(byID("self-more"), `region ${s.node.region}${s.node.zone ? `, zone ${s.node.zone}` : ""} · meshgw ${s.node.version}${s.commit ? ` (commit ${s.commit})` : ""}`);
     byID("isolated").hidden = !s.isolated;
     showMaintenance(s.features?.maintenance ?? []);
+    drains.showStatus(s);
     listeners.showStatus(s);
     cache.showStatus(s);
     dns.showStatus(s);
@@ -47,6 +51,7 @@ const topics = {
     nodes.showStatus(s);
     upstreams.showStatus(s);
     grid.showStatus(s);
+    service.showStatus(s);
     table.follow(s.routes);
     storedTenants.refresh();
     showTrial(s.routes.trial);
@@ -64,11 +69,13 @@ const topics = {
     nodes.showTraffic(t);
     routes.showTraffic(t);
     grid.showTraffic(t);
+    service.showTraffic(t);
     map.showTraffic(t);
     showMembers();
   },
   doctor(d) {
     problems = showDoctor(d);
+    service.showDoctor(d);
     showFindings(d.checks.flatMap((c) => c.findings));
     title();
   },
@@ -129,6 +136,8 @@ onToken(
 traceNamed();
 listNamed();
 followLink();
+service.panel.followAddress();
+tenant.panel.followAddress();
 window.addEventListener("hashchange", traceNamed);
 window.addEventListener("hashchange", listNamed);
 window.addEventListener("hashchange", followLink);

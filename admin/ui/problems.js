@@ -4,6 +4,7 @@ import { actionButton } from "./actions.js";
 import { undo } from "./changes.js";
 import { byID, el, fill, hint, keyed, put } from "./dom.js";
 import { few, lasting, moment, several } from "./format.js";
+import { linkTo } from "./links.js";
 import { requestsLink } from "./requests.js";
 import { undrainNode } from "./rotation.js";
 import { find } from "./search.js";
@@ -18,23 +19,43 @@ const states = {
 
 const shownAtMost = 10;
 
-const updateIncidents = keyed(byID("findings"), (incident) => incident.key, makeIncident, changeIncident);
+let diagnosis;
+let hasNoRoutes = false;
+
+const updateIncidents = incidentList(byID("findings"));
 const updateChecks = keyed(byID("checks-list"), (c) => c.name, makeCheck, changeCheck);
 
 // showDoctor shows the incidents in the doctor's order, and returns their number.
 export function showDoctor(d) {
-  const incidents = numbered(d.incidents ?? [], d.nodes.length);
+  diagnosis = d;
+  const incidents = d.incidents ?? [];
   const found = incidents.length;
   const tone = found === 0 ? "good" : states[incidents[0].state].tone;
-  put(byID("problems-title"), verdictOf(incidents), tone);
+  // A node that waits for its mesh has a finding of its own, and gets its routes from there.
+  const needsRoutes = hasNoRoutes && !d.checks.some((c) => [...c.findings, ...c.notes].some((f) => f.code === "no_routes"));
+  byID("first-step").hidden = !needsRoutes;
+  if (needsRoutes && found === 0) put(byID("problems-title"), "No routes yet", "");
+  else put(byID("problems-title"), verdictOf(incidents), tone);
   const silent = d.unanswered.length > 0 ? `, ${few(d.unanswered.map((u) => u.node))} did not respond` : "";
   put(byID("problems-more"), `${several(d.nodes.length, "node")} checked at ${moment(d.time)}${silent}`);
-  updateIncidents(shortened(incidents));
+  updateIncidents(incidents, d.nodes.length);
   const notes = d.checks.reduce((sum, c) => sum + c.notes.length, 0);
   const well = d.checks.filter((c) => c.ok).length;
   put(byID("checks-summary"), `${well} of ${several(d.checks.length, "check")} passed${notes > 0 ? `, ${several(notes, "note")}` : ""}`);
   updateChecks(d.checks.map((c) => ({ ...c, tone: c.ok ? "good" : tone })));
   return found;
+}
+
+// showRoutes shows the first step while the node has no routes.
+export function showRoutes(count) {
+  hasNoRoutes = count === 0;
+  if (diagnosis) showDoctor(diagnosis);
+}
+
+// incidentList returns the function that shows incidents in a list. It also gets the number of nodes that were asked.
+export function incidentList(list) {
+  const update = keyed(list, (incident) => incident.key, makeIncident, changeIncident);
+  return (incidents, asked) => update(shortened(numbered(incidents, asked)));
 }
 
 function verdictOf(incidents) {
@@ -87,11 +108,20 @@ function makeFinding() {
 
 function changeFinding(li, f) {
   const [what, next] = li.children;
-  put(what.firstChild, f.what);
+  fill(what.firstChild, f.what, () => withServiceLinks(f));
   const about = [placesOf(f), f.since ? `since ${moment(f.since)}, ${lasting(Date.now() - Date.parse(f.since))}` : ""];
   put(what.lastChild.lastChild, about.filter(Boolean).join(" · "));
   hint(what.lastChild, f.nodes.join(", "));
   fill(next, `${f.next} ${f.request_id ?? ""} ${f.requests ?? ""}`, () => [el("code", {}, f.next), ...linksOf(f), ...remedies(f)]);
+}
+
+// withServiceLinks returns the text of a finding, with one link to each of its services. Unless the text begins with
+// the name, the link is at its last mention, because routes with the same name come first.
+function withServiceLinks(f) {
+  const services = new Set(f.upstreams ?? [f.upstream]);
+  const words = f.what.split(/([\s,:;()]+)/);
+  const isLinked = (word, i) => services.has(word) && i === (word === words[0] ? 0 : words.lastIndexOf(word));
+  return words.map((word, i) => (isLinked(word, i) ? linkTo("service", word) : word));
 }
 
 const linksOf = (f) => (f.requests ? [requestsLink(f.requests, "this finding", "Requests")] : []);

@@ -1,15 +1,16 @@
 // The recent requests of all nodes that meet some conditions. Each row opens its trace.
 
 import { showCommonest } from "./commonest.js";
-import { byID, el, keyed, put, rowOf } from "./dom.js";
-import { lasting, millis, moment, several } from "./format.js";
+import { byID, el, keyed, put } from "./dom.js";
+import { lasting, millis, several } from "./format.js";
+import { linkTo } from "./links.js";
+import { requestKey, requestRow } from "./requestrow.js";
 import { get } from "./stream.js";
-import { trace } from "./trace.js";
 
 const section = byID("requests");
 const form = byID("requests-form");
 const prefix = "#requests=";
-const update = keyed(byID("requests-body"), (r) => `${r.node} ${r.time} ${r.request_id}`, make, () => {});
+const update = keyed(byID("requests-body"), requestKey, make, () => {});
 const listed = 200; // requests; enough to show which values are common
 let latest = 0; // number of the last search: slower results of older searches are ignored
 
@@ -88,21 +89,15 @@ function horizonOf(nodes) {
     const node = nodes.reduce((a, b) => (b[field] < a[field] ? b : a));
     return `${lasting(1000 * node[field])} (${node.node})`;
   };
-  return `The records go back at least ${shortest("all_seconds")} for all requests, ${shortest("rejected_seconds")} for rejected and slow requests, and ${shortest("failed_seconds")} for server errors.`;
+  return `The records go back at least ${shortest("all_seconds")} for all requests, ${shortest("rejected_seconds")} for rejected and slow requests, and ${shortest("failed_seconds")} for failed requests.`;
 }
 
 function make(r) {
-  const row = rowOf(["", "", "", "n", "", "", "wide", "wide", "fold rule"]);
-  const [time, node, status, duration, route, tenant, client, endpoint, request] = row.cells;
-  time.append(el("button", { type: "button", class: "expand", "aria-label": `Trace request ${r.request_id}` }, moment(r.time)));
-  put(node, r.node);
-  put(status, `${r.status} ${r.error ?? r.grpc_status ?? ""}`.trim(), r.status >= 500 ? "bad" : r.status >= 400 || r.error ? "warn" : "");
-  put(duration, millis(r.duration_ms));
-  put(route, r.route ?? "");
-  put(tenant, r.tenant ?? "");
-  put(client, r.client_ip);
-  put(endpoint, r.attempts.at(-1)?.endpoint ?? "");
-  put(request, `${r.method} ${r.host}${r.path}`);
-  row.addEventListener("click", () => getSelection().isCollapsed && trace(r.request_id)); // selecting text is no click
-  return row;
+  return requestRow(r, [
+    ["n", millis(r.duration_ms)],
+    ["", r.route],
+    ["", r.tenant && linkTo("tenant", r.tenant)],
+    ["wide", r.client_ip],
+    ["wide", r.attempts.at(-1)?.endpoint],
+  ]);
 }

@@ -2,6 +2,7 @@
 
 import { byID, fill, keyed, pill, put, rowOf } from "./dom.js";
 import { several } from "./format.js";
+import { linkTo } from "./links.js";
 import { requestsLink } from "./requests.js";
 import { onSearch } from "./search.js";
 import { get } from "./stream.js";
@@ -48,7 +49,7 @@ function show({ tenants, total, next }, search) {
 }
 
 function change({ cells }, t) {
-  put(cells[0], t.name);
+  fill(cells[0], t.name, () => [linkTo("tenant", t.name)]);
   put(cells[1], t.plan);
   pill(cells[2], ...(t.suspended ? ["suspended", "warn"] : ["active", "good"]));
   put(cells[3], t.keys.map((key) => (key.expired ? `${key.name} (expired)` : key.name)).join(", ") || "none");

@@ -38,11 +38,12 @@ async function request(path, options = {}) {
 
 async function read(response) {
   const body = await response.json();
-  if (!response.ok) throw new Error([body.detail ?? body.title ?? `status ${response.status}`, ...(body.errors ?? []).map((e) => e.detail)].join("; "));
-  return body;
+  if (response.ok) return body;
+  const message = [body.detail ?? body.title ?? `status ${response.status}`, ...(body.errors ?? []).map((e) => e.detail)].join("; ");
+  throw Object.assign(new Error(message), { status: response.status });
 }
 
-// get returns the JSON of a path. Errors have the message of the node.
+// get returns the JSON of a path. Errors have the message of the node, and the status of its response.
 export const get = async (path) => read(await request(path));
 
 // getTagged also returns the entity tag, for a change of what was read.

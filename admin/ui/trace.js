@@ -73,7 +73,7 @@ function hop(s, whole) {
     s.limit && `rejected by limit ${s.limit}`,
     s.trace_id && `trace ${s.trace_id}`,
   ].filter(Boolean);
-  const failed = s.error || s.status >= 500 || s.status === 0;
+  const tone = s.failed ? "bad" : s.error ? "warn" : "good";
   const response = [s.status ? `response ${s.status}` : "no response sent", `${count(s.bytes_out)} bytes`];
   const connection = s.status === 200 ? ["connection closed", `${count(s.bytes_in)} bytes in`, `${count(s.bytes_out)} bytes out`] : ["connection refused"];
   const end = [...(s.protocol === "TCP" ? connection : response), s.error, s.detail].filter(Boolean).join(" · ");
@@ -82,13 +82,17 @@ function hop(s, whole) {
     { class: s.via ? "hop inner" : "hop" },
     el("h3", {}, `${s.node} (${s.region}) · ${s.method} ${s.host}${s.path}`),
     el("p", { class: "soft" }, `${clock(s.time)} · ${facts.join(" · ")}`),
-    ...s.attempts.map((a, i) => attempt(a, i, whole)),
-    el("div", { class: "try" }, el("span", { class: failed ? "bad" : "good" }, end), track(0, s.duration_ms, whole, failed), el("span", {}, millis(s.duration_ms))),
+    ...s.attempts.map((a, i) => attempt(a, i, whole, s)),
+    el("div", { class: "try" }, el("span", { class: tone }, end), track(0, s.duration_ms, whole, s.failed), el("span", {}, millis(s.duration_ms))),
   );
 }
 
-function attempt(a, i, whole) {
-  const failed = a.outcome !== "ok" || a.status >= 500;
+// attempt shows an attempt of the request s. If the endpoint has responded or the client has left, the attempt is as
+// good as the request, unless its response was discarded for a retry.
+function attempt(a, i, whole, s) {
+  const isBroken = !["ok", "canceled", "abandoned"].includes(a.outcome);
+  const isRetried = a.outcome === "ok" && a.status >= 500 && a !== s.attempts.at(-1);
+  const failed = isBroken || isRetried || (s.failed && a === s.attempts.at(-1));
   const word = a.outcome === "ok" && a.status >= 400 ? "status" : a.outcome; // "ok" only means that the endpoint has responded
   const outcome = `${word}${a.status && a.status !== 101 ? ` ${a.status}` : ""}`;
   return el(

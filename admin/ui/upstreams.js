@@ -3,10 +3,10 @@
 
 import { actionButton } from "./actions.js";
 import { byID, fill, hint, keyed, pill, put, rowOf } from "./dom.js";
-import { isOut, isResting, isStandby } from "./endpointstate.js";
+import { isOut, isResting, isStandby, reasonOf, regionOf, toneOf, wordOf } from "./endpointstate.js";
 import { EndpointTraffic } from "./endpointtraffic.js";
 import { Expander } from "./expand.js";
-import { byName, count, few, lasting, millis, percent, rate, several } from "./format.js";
+import { byName, count, few, millis, percent, rate, several } from "./format.js";
 import { isFailing } from "./harm.js";
 import { onLink, permalink } from "./links.js";
 import { requestsLink } from "./requests.js";
@@ -94,8 +94,6 @@ function changeUpstream(cells, item) {
   put(cells[9], notes.filter(Boolean).join(" · "), u.refused > 0 ? "fold bad" : u.pending > 0 || u.regions.some((r) => r.failing || r.full) ? "fold warn" : "fold soft");
 }
 
-const regionOf = (e) => e.region || "all";
-
 // detourOf says where this node sends the requests of an upstream, if any of them leave its region.
 function detourOf(u) {
   const used = u.regions.filter((r) => r.share > 0);
@@ -125,28 +123,10 @@ function stateOf(endpoints) {
 function changeEndpoint(cells, { upstream, endpoint: e }) {
   put(cells[0], e.url);
   put(cells[1], regionOf(e));
-  pill(cells[2], wordOf(e), e.weight === 0 || isResting(e) || isOut(e) ? "warn" : "good");
+  pill(cells[2], wordOf(e), toneOf(e));
   put(cells[3], e.weight);
   changeTraffic(cells, traffic.of(upstream, e), traffic.of(upstream));
   put(cells[8], count(e.inflight));
   put(cells[9], reasonOf(e), `fold ${isOut(e) ? "" : "soft"}`);
   fill(cells[10], e.weight === 0, () => [e.weight === 0 ? actionButton("Undrain", () => undrainEndpoint(e.url), e.url) : actionButton("Drain", () => drainEndpoint(e.url), e.url)]);
-}
-
-const drainWord = (e) => (e.keeps_sessions ? "sessions only" : "drained");
-const wordOf = (e) => (e.weight === 0 ? drainWord(e) : isResting(e) || isStandby(e) ? e.state : e.healthy ? "healthy" : "unhealthy");
-
-// causeOf says why an endpoint is unhealthy, as the doctor does: without the node that has
-// found it, since all are listed.
-function causeOf({ state, ruled_out_by: ruledOutBy, failure }) {
-  const isBreaker = ruledOutBy === "breaker";
-  if (ruledOutBy === "health_check" || (!isBreaker && state === "unhealthy")) return failure || "its health check fails"; // the state is shown already
-  const word = isBreaker || state === "open" || state === "half_open" ? "its circuit breaker is open" : state;
-  return failure ? `${word} (${failure})` : word;
-}
-
-function reasonOf(e) {
-  const own = e.healthy || isResting(e) ? "" : `${causeOf(e)}${e.since ? ` for ${lasting(Date.now() - Date.parse(e.since))}` : ""}`;
-  const nodes = (e.verdicts ?? []).map((v) => v.node);
-  return [e.backup ? "backup" : "", own, nodes.length > 0 ? `reported by ${few(nodes)}` : ""].filter(Boolean).join(" · ");
 }
