@@ -104,9 +104,6 @@ func appendLine(b []byte, x *exchange.Exchange, err error, took time.Duration) [
 	b = appendText(append(b, `,"path":`...), x.Path)
 	b = strconv.AppendInt(append(b, `,"status":`...), int64(x.Result.Status), 10)
 	b = appendText(append(b, `,"error":`...), message.UnsafeBytes(errorName(x, err)))
-	if hasFailed(x, err) {
-		b = append(b, `,"failed":true`...)
-	}
 	if x.Result.GRPCStatus != grpc.Unset {
 		b = appendText(append(b, `,"grpc_status":`...), message.UnsafeBytes(x.Result.GRPCStatus.String()))
 	}
@@ -120,6 +117,9 @@ func appendLine(b []byte, x *exchange.Exchange, err error, took time.Duration) [
 	b = strconv.AppendInt(append(b, `,"attempts":`...), int64(x.Attempt.Count), 10)
 	b = appendMilliseconds(append(b, `,"duration_ms":`...), took)
 	b = appendMilliseconds(append(b, `,"upstream_ms":`...), x.Attempt.Duration)
+	if hasFailed(x, err) {
+		b = append(b, `,"failed":true`...)
+	}
 	if x.LimitWait > 0 {
 		b = appendMilliseconds(append(b, `,"limit_wait_ms":`...), x.LimitWait)
 	}
