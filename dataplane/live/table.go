@@ -16,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/metrics"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/sched/background"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/telemetry"
 )
@@ -190,6 +191,7 @@ func (b *Builder) upstream(service *routetable.Service, old *Table, removed remo
 	u := b.Regions.newUpstream(service, previous)
 	if u != previous {
 		b.completeUpstream(u)
+		background.Yield()
 	}
 	return u
 }

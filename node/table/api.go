@@ -16,6 +16,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/sched/background"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
 	"github.com/meshgw/meshgw/routetable/routefile"
@@ -187,7 +188,7 @@ func (r *Routes) prepareDocument(
 	if err != nil {
 		return nil, nil, err
 	}
-	file, err := routefile.Decode(nil, routefile.Source{Data: doc})
+	file, err := routefile.Decode(nil, routefile.Source{Data: doc, Yield: background.Yield})
 	if err == nil {
 		err = r.reveal(file, &edit)
 	}
@@ -326,8 +327,11 @@ func (r *Routes) warningsAbout(
 		next = r.Table()
 	}
 	if next != nil {
+		background.Yield()
 		all = append(all, next.Unused(file.Spec)...)
+		background.Yield()
 		all = append(all, next.Bypassed(file.Spec, isWanted)...)
+		background.Yield()
 		all = append(all, r.adminEndpoints(file.Spec, next)...)
 	}
 	isUnwanted := func(w routetable.Problem) bool { return w.Object != "" && !isWanted(routetable.ParseID(w.Object)) }
@@ -440,6 +444,7 @@ func apiChanges(diff []replica.Change, texts int, edit func(routetable.Object)) 
 	for i, c := range diff {
 		change := api.Change{Op: ops[c.Action], Kind: c.Kind, Name: c.Name}
 		if i < texts {
+			background.Yield()
 			if edit != nil {
 				c.Before = edited(c.Kind, c.Before, edit)
 				c.After = edited(c.Kind, c.After, edit)

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/sched/background"
 	"github.com/meshgw/meshgw/internal/version"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
@@ -52,7 +53,7 @@ func checkRequest(p *replica.PreparedEdit) ([]byte, error) {
 		_, _ = packed.Write(append(id, "\nnull"...))
 		written = true
 	}
-	for _, c := range p.Diff() {
+	for c := range background.InSteps(p.Diff()) {
 		// Settings need no check, because a node that does not know one still serves the same routes.
 		if c.After == nil || c.Kind == routetable.KindSetting {
 			continue
@@ -91,6 +92,7 @@ func readCheck(question []byte) (spec *routetable.Spec, problems []api.Mistake, 
 	objects := json.NewDecoder(io.LimitReader(plain, maxCheckBytes))
 	objects.DisallowUnknownFields()
 	for {
+		background.Yield()
 		var id string
 		if err := objects.Decode(&id); errors.Is(err, io.EOF) {
 			return spec, problems, nil
@@ -128,7 +130,7 @@ func readCheck(question []byte) (spec *routetable.Spec, problems []api.Mistake, 
 // lacks returns what the objects need and this node does not have.
 func (r *Routes) lacks(spec *routetable.Spec) (problems []api.Mistake) {
 	spec.Routes = withKnownListeners(spec)
-	table, mistakes := routetable.Compile(spec)
+	table, mistakes := routetable.CompileInSteps(spec, background.Yield)
 	for _, m := range mistakes.Errors() {
 		if !m.CrossObject() { // the other object may be in the table already
 			problems = append(problems, api.Mistake{

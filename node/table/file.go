@@ -212,6 +212,7 @@ func (f *routeFile) read() (r readFiles, err error) {
 		return r, fmt.Errorf("read route file: %w", err)
 	}
 	background.Yield()
+	file.Yield = background.Yield
 	r.sources, err = disk.Include(files.Lookup, file)
 	sum := sha256.New()
 	size := int64(0)

@@ -28,6 +28,9 @@ func (r *Routes) hide(o routetable.Object) { routetable.Hide(o, r.nameOf) }
 // the condition to the edit that this table is still the current one. A restricted edit gets no values back:
 // its author could have them quoted in an error, or sent to an upstream of its own.
 func (r *Routes) reveal(file *routefile.File, e *replica.Edit) error {
+	if !file.MayHaveHidden() {
+		return nil
+	}
 	if e.Restricted != nil {
 		return refuseHidden(file)
 	}
@@ -46,6 +49,9 @@ func (r *Routes) reveal(file *routefile.File, e *replica.Edit) error {
 // refuseHidden returns an error for each hidden value of a route file. A watched file must have none: it is
 // read again and again, and the table may have other values by then.
 func refuseHidden(file *routefile.File) error {
+	if !file.MayHaveHidden() {
+		return nil
+	}
 	if hidden := file.Spec.Reveal(func() *routetable.Spec { return new(routetable.Spec) }, nil); len(hidden) > 0 {
 		return file.Locate(hidden)
 	}

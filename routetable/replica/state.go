@@ -233,6 +233,7 @@ func (s *state) contents(yield func(routetable.ID, []byte) bool) {
 // servable returns the objects that this version can serve, and what stands in for the other routes.
 func (s *state) servable() (all routetable.Objects) {
 	all.ProgramOf = s.programOf
+	all.Yield = s.yield
 	all.Routes = make([]*routetable.Route, 0, len(s.entries))
 	all.Stamps = make([]crdt.Stamp, 0, len(s.entries))
 	for _, e := range s.inSteps(s.entries) {

@@ -672,3 +672,15 @@ func TestWorkOnALargeTableIsDoneInSteps(t *testing.T) {
 		}
 	}
 }
+
+func TestEachObjectOfALargeEditIsValidatedAndCompiledInAStepOfItsOwn(t *testing.T) {
+	t.Parallel()
+	const routes, phases = 500, 4 // validating, encoding, decoding and compiling
+	s := replica.NewStore("a")
+	yields := 0
+	s.SetYield(func() { yields++ })
+	apply(t, s, replica.Edit{Spec: tabletest.Big(routes)})
+	if yields < phases*routes {
+		t.Errorf("%d yields, want at least %d", yields, phases*routes)
+	}
+}

@@ -17,6 +17,8 @@ import (
 type decoder struct {
 	problems routetable.Problems
 	fields   map[reflect.Type][]field
+
+	sawHidden bool // a value may have been hidden by routetable.Hide
 }
 
 // field describes a field of a struct.
@@ -57,6 +59,7 @@ func decodeList[T any](d *decoder, name string, objects map[string][]*node, into
 		if len(d.problems) > maxProblems {
 			return // no more errors are shown, and the result is not used
 		}
+		n.file.yield()
 		d.value(n, &path{&path{key: name}, "", i}, reflect.ValueOf(into).Elem().Index(i))
 	}
 }
@@ -69,6 +72,7 @@ func (d *decoder) report(n *node, at *path, format string, args ...any) {
 
 // value decodes n into v.
 func (d *decoder) value(n *node, at *path, v reflect.Value) {
+	d.sawHidden = d.sawHidden || routetable.HasHidden([]byte(n.text))
 	if v.Kind() == reflect.Pointer {
 		if n.shape == null {
 			d.report(

@@ -15,6 +15,10 @@ type Source struct {
 	Name string // for error messages; included files are relative to its directory
 	Data []byte
 
+	// Yield is called between the steps of reading the file and those that it includes, so that other goroutines can
+	// go first. It may be nil.
+	Yield func()
+
 	includesFollowed bool // the included files are among the sources, too; see FileReader
 	hasIncluded      bool // a path or pattern in include matches a file
 
@@ -29,7 +33,12 @@ type File struct {
 	Spec    *routetable.Spec
 	objects map[string][]*node // by list, such as upstreams; in the same order as in Spec
 	outline outline
+
+	lacksHidden bool
 }
+
+// MayHaveHidden returns false if the file has no value for routetable.Spec.Reveal to restore.
+func (f *File) MayHaveHidden() bool { return !f.lacksHidden }
 
 // Decode reads one or more route files into one File. It is strict: unknown keys, values of
 // the wrong type, duplicate keys and duplicate objects are errors. The error is a
@@ -56,7 +65,7 @@ func Decode(env func(name string) (value string, set bool), files ...Source) (*F
 	var problems routetable.Problems
 	hasContent := false
 	for _, file := range files {
-		root, ps := parse(file.Name, file.Data, env)
+		root, ps := parse(file, env)
 		problems = append(problems, ps...)
 		if root == nil || root.shape == null {
 			continue
@@ -92,6 +101,7 @@ func Decode(env func(name string) (value string, set bool), files ...Source) (*F
 	f.dropUnusedKeyLists()
 	f.addSchemes(&d)
 	f.addBursts(&d)
+	f.lacksHidden = !d.sawHidden
 	problems = append(problems, d.problems...)
 	problems = append(problems, f.duplicates()...)
 	if n := len(problems); n > 0 && n < maxProblems {
@@ -220,6 +230,7 @@ func (f *File) collect(root *node) routetable.Problems {
 		default:
 			typ := reflect.TypeOf(routetable.NewObject(kind))
 			for _, object := range value.items {
+				object.file.yield()
 				own := d.longShape(object, typ)
 				merged := withDefaults(own, defaults[kind])
 				if kind == routetable.KindRoute && merged != own {

@@ -1,7 +1,6 @@
 package routefile
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -130,7 +129,9 @@ type treeBuilder struct {
 }
 
 // parse parses a file. The node is nil if the syntax is not valid.
-func parse(name string, data []byte, env func(string) (string, bool)) (*node, routetable.Problems) {
+func parse(from Source, env func(string) (string, bool)) (*node, routetable.Problems) {
+	name := from.Name
+	data := from.Data
 	if len(data) > MaxSize {
 		message := fmt.Sprintf("the file is too large: %d bytes, at most %d are allowed", len(data), MaxSize)
 		return nil, routetable.Problems{{File: name, Message: message}}
@@ -142,7 +143,11 @@ func parse(name string, data []byte, env func(string) (string, bool)) (*node, ro
 	if line, err := exportmarks.Check(data); err != nil {
 		return nil, routetable.Problems{{File: name, Line: line, Column: 1, Message: err.Error()}}
 	}
-	file := &source{name: name, text: string(data)}
+	file := &source{name: name, text: string(data), yield: from.Yield}
+	if file.yield == nil {
+		file.yield = func() {}
+	}
+	file.yield()
 	g := &treeBuilder{file: file, env: env, noChildren: new(children)}
 	root := &node{children: g.noChildren, file: file, line: 1, column: 1}
 	g.overflow = root
@@ -159,7 +164,7 @@ func parse(name string, data []byte, env func(string) (string, bool)) (*node, ro
 		return nil, routetable.Problems{file.problem(1, 1, "", "more than %d values", maxValues)}
 	}
 	g.maxNodes = min(max(entries+colons, maxAliased), maxValues)
-	docs, err := documents(textfile.JSONAsYAML(data))
+	docs, err := documents(&steppedReader{textfile.JSONAsYAML(data), file.yield})
 	if at := textfile.SyntaxError(data, err); at != nil {
 		return nil, routetable.Problems{file.problem(at.Line, at.Column, "", "%s", at.Cause)}
 	} else if err != nil {
@@ -198,8 +203,8 @@ func countSeparators(data []byte) (entries, colons int) {
 }
 
 // documents parses all YAML documents of a file that are not empty.
-func documents(data []byte) (docs []*yaml.Node, err error) {
-	loader, err := yaml.NewLoader(bytes.NewReader(data))
+func documents(r io.Reader) (docs []*yaml.Node, err error) {
+	loader, err := yaml.NewLoader(r)
 	for err == nil {
 		var doc yaml.Node
 		if err = loader.Load(&doc); err == nil && len(doc.Content) > 0 {
@@ -210,6 +215,24 @@ func documents(data []byte) (docs []*yaml.Node, err error) {
 		err = nil
 	}
 	return docs, err
+}
+
+// A steppedReader divides the work of a parser into steps, by yielding before each small piece of its input.
+type steppedReader struct {
+	rest  []byte
+	yield func()
+}
+
+// Read implements io.Reader.
+func (r *steppedReader) Read(p []byte) (int, error) {
+	const step = 2 << 10 // bytes; about 0.2 ms of parsing
+	if len(r.rest) == 0 {
+		return 0, io.EOF
+	}
+	r.yield()
+	n := copy(p[:min(len(p), step)], r.rest)
+	r.rest = r.rest[n:]
+	return n, nil
 }
 
 func (g *treeBuilder) report(at *yaml.Node, format string, args ...any) {
@@ -228,6 +251,7 @@ func (g *treeBuilder) node(at *yaml.Node, s shape) *node { return g.nodeAt(at.Li
 
 func (g *treeBuilder) nodeAt(line, column int, s shape) *node {
 	if len(g.pool) == 0 {
+		g.file.yield()
 		g.pool = make([]node, 256)
 	}
 	n := &g.pool[0]

@@ -18,6 +18,10 @@ import (
 // minStep is how long work goes on before it yields again: far longer than the three system calls of a yield take.
 const minStep = 100 * time.Microsecond
 
+// maxStep is the time after which Go's scheduler would interrupt the work anyway. A longer wait is often a pause of the
+// whole process, after which requests should not wait further.
+const maxStep = 10 * time.Millisecond
+
 var current atomic.Pointer[yielder]
 
 type yielder struct {
@@ -47,7 +51,8 @@ func Enable() (disable func()) {
 }
 
 // Yield lets the goroutines run whose sockets are ready. Work that no request waits for calls it between its steps, without
-// a lock that requests take. Such work keeps a third of a busy processor: it goes on for half as long as it had to wait.
+// a lock that requests take. Such work keeps a third of a busy processor: it goes on for half as long as it had to wait,
+// up to maxStep.
 func Yield() {
 	y := current.Load()
 	if y == nil || y.now() < y.next.Load() {
@@ -59,7 +64,7 @@ func Yield() {
 	now := y.now()
 	// The wait excludes the steps of other goroutines. Otherwise each step would take longer than the step before.
 	waited := now - y.last.Load()
-	y.next.Store(now + max(int64(minStep), waited/2))
+	y.next.Store(now + min(max(int64(minStep), waited/2), int64(maxStep)))
 }
 
 func (y *yielder) now() int64 { return int64(time.Since(y.started)) }

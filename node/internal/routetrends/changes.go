@@ -67,7 +67,7 @@ func (r Reporter) changeOf(rev replica.Revision, since time.Time) *change {
 
 // edits says what a version changes inside of the routes and the access rules.
 type edits struct {
-	routes      map[string]routeEdit
+	routes      map[string]replica.Change
 	accessDeny  bool
 	accessAllow bool
 }
@@ -79,44 +79,62 @@ type routeEdit struct {
 	former      scope
 }
 
-// editsOf compares each object of a version with its previous content.
+// editsOf returns the edits of a version. It compares only the access rules, because a version may change thousands of
+// routes, of which few are of interest.
 func editsOf(store *replica.Store, version crdt.Stamp) edits {
 	rev, _ := store.Show(version) // a version that has just left the history has no changes
-	all := edits{routes: map[string]routeEdit{}}
+	all := edits{routes: map[string]replica.Change{}}
 	for _, c := range rev.Changes {
-		if c.Kind != routetable.KindRoute && c.Kind != routetable.KindAccess {
-			continue
-		}
-		var before, after map[string]json.RawMessage
-		_ = json.Unmarshal(c.Before, &before) // an object that does not exist has no keys
-		_ = json.Unmarshal(c.After, &after)
-		differs := func(keys ...string) bool {
-			return slices.ContainsFunc(keys, func(key string) bool { return !bytes.Equal(before[key], after[key]) })
-		}
-		if c.Kind == routetable.KindAccess {
+		switch c.Kind {
+		case routetable.KindRoute:
+			all.routes[c.Name] = c
+		case routetable.KindAccess:
+			differs := compareKeys(c)
 			all.accessDeny = all.accessDeny || differs("deny")
 			all.accessAllow = all.accessAllow || differs("allow")
-			continue
-		}
-		var former scope
-		_ = json.Unmarshal(c.Before, &former) // as above
-		all.routes[c.Name] = routeEdit{
-			former:   former,
-			auth:     differs("auth"),
-			match:    after == nil || differs("match", "hosts", "listeners"),
-			onlyDeny: differs("deny") && !differs("allow", "auth", "tenants", "plans"),
 		}
 	}
 	return all
 }
 
+// route compares a route with its previous content. The result is zero if the version does not change the route.
+func (e edits) route(name string) routeEdit {
+	c, isChanged := e.routes[name]
+	if !isChanged {
+		return routeEdit{}
+	}
+	differs := compareKeys(c)
+	var former scope
+	_ = json.Unmarshal(c.Before, &former) // a route that did not exist has no scope
+	return routeEdit{
+		former:   former,
+		auth:     differs("auth"),
+		match:    c.After == nil || differs("match", "hosts", "listeners"),
+		onlyDeny: differs("deny") && !differs("allow", "auth", "tenants", "plans"),
+	}
+}
+
+// compareKeys returns a function that reports whether c changes any of the given keys of its object.
+func compareKeys(c replica.Change) func(keys ...string) bool {
+	var before, after map[string]json.RawMessage
+	_ = json.Unmarshal(c.Before, &before) // an object that does not exist has no keys
+	_ = json.Unmarshal(c.After, &after)
+	return func(keys ...string) bool {
+		return slices.ContainsFunc(keys, func(key string) bool { return !bytes.Equal(before[key], after[key]) })
+	}
+}
+
 // fallbacks returns the routes that can get the requests which a route no longer matches since c.
 func (c *change) fallbacks(table *routetable.Table, route string) []string {
 	action := c.actions[routetable.ID{Kind: routetable.KindRoute, Name: route}]
-	if action == "" || !c.edits().routes[route].match {
+	if action == "" {
 		return nil
 	}
-	return fallbacks(table, route, c.edits().routes[route].former)
+	edit := c.edits().route(route)
+	if !edit.match {
+		return nil
+	}
+	return fallbacks(table, route, edit.former)
 }
 
 // changesOf returns the changes that concern a route.

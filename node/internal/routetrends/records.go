@@ -20,12 +20,13 @@ func (r Reporter) explain(route *trend.Route, changes []*change, maySearch bool)
 	for i := range route.Changes {
 		e := &route.Changes[i]
 		c := changes[slices.IndexFunc(changes, func(c *change) bool { return c.version == e.Version })]
-		e.KeepsMatch = mayHaveMoved(e) && !c.editsAccess && !c.edits().routes[route.Name].match
+		edit := c.edits().route(route.Name)
+		e.KeepsMatch = mayHaveMoved(e) && !c.editsAccess && !edit.match
 		switch edits := c.edits(); {
 		case edits.accessDeny && !edits.accessAllow:
 			e.Blocked = c.blocked()
-			e.Denied = e.Blocked.Requests > 0 && !edits.routes[route.Name].match
-		case edits.routes[route.Name].onlyDeny && maySearch:
+			e.Denied = e.Blocked.Requests > 0 && !edit.match
+		case edit.onlyDeny && maySearch:
 			e.Blocked = r.countBlocked(route.Name, e.Since)
 			hasSearched = true
 		}
@@ -43,7 +44,7 @@ func (r Reporter) explain(route *trend.Route, changes []*change, maySearch bool)
 		e.Path = string(example.Host) + string(example.Path)
 		e.Denied = len(example.Route) == 0 && example.Error == problem.Denied.String()
 		lacksKey := example.Error == problem.Unauthenticated.String()
-		e.RemovesKeys = c.editsTenants && lacksKey && !c.edits().routes[route.Name].auth
+		e.RemovesKeys = c.editsTenants && lacksKey && !edit.auth
 	}
 	return hasSearched
 }
