@@ -37,8 +37,8 @@ func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *attemptError) *endpoint
 	if !f.foundNone() || x.Forwarded != nil || x.Attempt.Upload != nil {
 		return nil
 	}
-	if u := x.Target.Upstream; x.Regions.IsRestricted() && runsOnlyElsewhere(x, u) {
-		return nil // a wait would close the gate for the requests that the upstream can serve
+	if runsOnlyElsewhere(x) {
+		return nil
 	}
 	return fw.awaitEndpoint(x, f, x.Target.Upstream.OnDemand.Wait)
 }
@@ -78,7 +78,9 @@ func (fw *Forwarder) awaitEndpoint(x *exchange.Exchange, f *attemptError, wait t
 			}
 			return e
 		}
-		if u := x.Target.Upstream; u.OnDemand == nil && u.RestartWait == 0 {
+		u := x.Target.Upstream
+		hasGate := u.OnDemand != nil || u.RestartWait != 0
+		if !hasGate || runsOnlyElsewhere(x) {
 			f.Error = noEndpointFor(x)
 			return nil
 		}

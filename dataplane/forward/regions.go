@@ -98,24 +98,15 @@ func hasUsable(x *exchange.Exchange, tried []*failover.Endpoint) bool {
 }
 
 // runsOnlyElsewhere reports whether an on-demand upstream serves requests, but only outside the request's regions.
-func runsOnlyElsewhere(x *exchange.Exchange, u *live.Upstream) bool {
-	if u.Shared.Gate.IsClosed() {
+// Such a request must not wait, because that would close the gate for the requests that the upstream can serve.
+func runsOnlyElsewhere(x *exchange.Exchange) bool {
+	u := x.Target.Upstream
+	if !x.Regions.IsRestricted() || u.OnDemand == nil || u.Shared.Gate.IsClosed() {
 		return false
 	}
 	return slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {
 		return !mayReceive(x, u, e) && e.State.Usable() && !e.CannotConnect()
 	})
-}
-
-// isSentAbroad reports whether a request goes to another region only because it may not stay in this node's region. No
-// failover has moved such a request, so the limit for moved requests must not refuse it.
-func isSentAbroad(x *exchange.Exchange, plan *live.RegionPlan, to *live.PlannedRegion) bool {
-	for i := range plan.Regions {
-		if r := &plan.Regions[i]; x.Regions.Allows(r.Region) {
-			return i > 0 && r == to
-		}
-	}
-	return false
 }
 
 // hasRegionBesides reports whether the request may go to an available region other than the given region.

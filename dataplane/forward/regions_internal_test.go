@@ -25,13 +25,19 @@ import (
 // in eu, us and uk.
 func inThreeRegions(t *testing.T) (*Forwarder, *live.Table) {
 	t.Helper()
+	return withFailoverOrder(t, "us", "uk")
+}
+
+// withFailoverOrder is inThreeRegions with a list for failover.regions. Without one, the round-trip times decide.
+func withFailoverOrder(t *testing.T, order ...string) (*Forwarder, *live.Table) {
+	t.Helper()
 	spec := &routetable.Spec{Routes: []routetable.Route{{
 		Name: "api", Plans: []string{"pro"}, Auth: []routetable.Auth{{APIKey: &routetable.APIKey{}}},
 		CellUpstreams: map[string]string{"c1": "one", "c2": "two"},
 	}}}
 	for _, name := range []string{"one", "two"} {
 		spec.Upstreams = append(spec.Upstreams, routetable.Upstream{
-			Name: name, Failover: &routetable.Failover{Via: "direct", Regions: []string{"us", "uk"}},
+			Name: name, Failover: &routetable.Failover{Via: "direct", Regions: order},
 			Endpoints: []routetable.Endpoint{
 				{URL: "http://127.0.0.1:1", Region: "eu"}, {URL: "http://127.0.0.1:2", Region: "us"}, {URL: "http://127.0.0.1:3", Region: "uk"},
 			},
@@ -98,6 +104,51 @@ func TestOnlyAFailoverMakesARestrictedRequestAMovedRequest(t *testing.T) {
 	}
 	if !needsSlot("us", "uk") || !needsSlot("eu", "uk") {
 		t.Error("a request that has failed over needs no slot")
+	}
+}
+
+func TestARestrictedRequestCountsAsMovedAfterAnOutageHasReorderedItsRegions(t *testing.T) {
+	near := map[string]time.Duration{"us": 80 * time.Millisecond, "uk": 85 * time.Millisecond}
+	for name, fail := range map[string]func(*live.Planner, *live.Mesh){
+		"a drain": func(p *live.Planner, _ *live.Mesh) {
+			p.AvoidRegions(func(region, _ string) bool { return region != "uk" })
+		},
+		"lost nodes": func(_ *live.Planner, mesh *live.Mesh) {
+			mesh.RoundTrip = map[string]time.Duration{"uk": near["uk"]}
+			mesh.LostRegions = map[string]bool{"us": true}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fw, table := withFailoverOrder(t)
+			u := table.Upstreams[0]
+			now := time.Now()
+			replan := func(mesh live.Mesh) {
+				fw.Regions.Mesh.Store(&mesh)
+				for range 3 {
+					now = now.Add(time.Second)
+					fw.Regions.UpdatePlan(now, u)
+				}
+			}
+			needsSlot := func(e *endpoint.Endpoint, regions ...string) bool {
+				return fw.admit(requestWithin(u, regions...), e, now).slot.IsHeld()
+			}
+			mesh := live.Mesh{View: fw.Regions.Mesh.Load().View, RoundTrip: near}
+			replan(mesh)
+			if needsSlot(u.Endpoints[1], "us", "uk") {
+				t.Error("a request needs a slot in a healthy mesh")
+			}
+			fail(fw.Regions, &mesh)
+			replan(mesh)
+			if first := u.RegionPlan.Load().Regions[1].Region; first != "uk" {
+				t.Fatalf("the first other region is %s, want uk", first)
+			}
+			if !needsSlot(u.Endpoints[2], "us", "uk") {
+				t.Error("a request that has failed over needs no slot")
+			}
+			if needsSlot(u.Endpoints[2], "uk") {
+				t.Error("a request needs a slot because of a region that it never uses")
+			}
+		})
 	}
 }
 

@@ -26,7 +26,7 @@ func (fw *Forwarder) admit(x *exchange.Exchange, e *endpoint.Endpoint, now time.
 	}
 	plan := x.Target.Upstream.RegionPlan.Load()
 	chosen := plan.RegionOf(e)
-	if chosen == nil || !chosen.Gate.GetsMoved || isSentAbroad(x, plan, chosen) {
+	if chosen == nil || !chosen.Gate.GetsMoved || plan.IsSentAbroad(x.Regions, chosen) {
 		return admission{endpoint: e}
 	}
 	rank := rankOf(x, e)

@@ -223,17 +223,46 @@ routes: [{name: api, `+guarded+`, upstream: api}]`)
 	}()
 	poll.Until(t, "the request has failed to connect", p.hasFailedToConnect)
 	p.expect("us", "anywhere", "/")
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", p.stopped)
-	if err != nil {
-		t.Fatal(err)
-	}
-	restarted := &httptest.Server{Listener: listener, Config: &http.Server{Handler: p.services["eu"].Config.Handler}} //nolint:gosec // a test server
-	restarted.Start()
-	defer restarted.Close()
+	p.startStopped()
 	if got := <-answer; got != `"eu"<nil>` {
 		t.Errorf("got %s, want the response of the restarted service", got)
 	}
 	p.expectUnseen("resident", "us")
+}
+
+// A request that kept waiting would close the gate again and again, and so delay the other tenants.
+func TestARequestStopsWaitingWhenItsUpstreamHasStartedOnlyInOtherRegions(t *testing.T) {
+	t.Parallel()
+	p := startPlatform(t, `
+upstreams:
+  - name: api
+    endpoints: [{url: "${STOPPED}", region: eu}, {url: "${UK}", region: uk, weight: 0}]
+    failover: {via: direct}
+    on_demand: {start: "${US}/start", wait: 10m}
+routes: [{name: api, `+guarded+`, upstream: api}]`)
+	answer := make(chan string, 1)
+	go func() {
+		r, err := p.Do(p.NewRequest(http.MethodGet, "/", nil, "x-api-key: british"))
+		answer <- fmt.Sprint(r.Status, err)
+	}()
+	p.Server.AwaitWanted(t.Context())
+	p.startStopped()
+	if got := <-answer; got != "503 <nil>" {
+		t.Errorf("got %s, want 503", got)
+	}
+	p.expect("eu", "anywhere", "/")
+}
+
+// startStopped serves the service eu at ${STOPPED} too.
+func (p *platform) startStopped() {
+	p.t.Helper()
+	listener, err := new(net.ListenConfig).Listen(p.t.Context(), "tcp", p.stopped)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: p.services["eu"].Config.Handler}} //nolint:gosec // a test server
+	server.Start()
+	p.t.Cleanup(server.Close)
 }
 
 func (p *platform) hasFailedToConnect() (hasFailed bool) {

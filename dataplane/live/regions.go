@@ -78,6 +78,7 @@ type RegionPlan struct {
 	rejectShares  failover.Mix // share of each priority to reject, because no region has capacity
 	gateRejected  float64      // the share of the requests that the gates have lately rejected
 	limitsMoves   bool         // the gates are not all open, or requests are still returning
+	impaired      []string     // the regions that should serve requests, but are not fit for all of them
 	affinity      *keyAffinity // nil if the shares alone decide
 	MaxConcurrent int          // requests at the endpoints that this region would use, or at one if it has none
 }

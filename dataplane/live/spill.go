@@ -26,6 +26,7 @@ func (p *Planner) setGates(u *Upstream, plan *RegionPlan, mesh *Mesh, regions []
 		HasTraffic:     demand >= hardlyAny,
 		Requests:       u.Shared.Traffic.clientRequests(),
 	})
+	plan.impaired = p.impairedRegions(u, plan, mesh)
 	plan.gateRejected = rejected
 	plan.limitsMoves = !u.Shared.moves.IsSettled(plan.MadeAt)
 	for i, gate := range gates {
@@ -41,7 +42,7 @@ func (p *Planner) setGates(u *Upstream, plan *RegionPlan, mesh *Mesh, regions []
 // homeRegion returns the region that serves this node's requests for u while all regions are healthy. It is empty if no
 // region has ever had an endpoint. The caller holds regionMu.
 func (p *Planner) homeRegion(u *Upstream, plan *RegionPlan, mesh *Mesh) string {
-	shouldServe := func(region string) bool { return u.hasAddress(region) || p.addresses.hadSetIn(u.Service, region) }
+	shouldServe := func(region string) bool { return p.shouldServe(u, region) }
 	if shouldServe(p.region) {
 		return p.region
 	}
@@ -59,6 +60,22 @@ func (p *Planner) homeRegion(u *Upstream, plan *RegionPlan, mesh *Mesh) string {
 		return current // it is the nearest region, or about as near: see failover.PreferCurrent
 	}
 	return order[i]
+}
+
+// impairedRegions returns the other regions that have an outage, are drained, or are still recovering. It includes
+// those that have left the plan with their last endpoint.
+func (p *Planner) impairedRegions(u *Upstream, plan *RegionPlan, mesh *Mesh) []string {
+	known := slices.Clone(u.otherRegions)
+	known = slices.AppendSeq(known, maps.Keys(mesh.RoundTrip))
+	known = slices.AppendSeq(known, maps.Keys(mesh.LostRegions))
+	return slices.DeleteFunc(known, func(region string) bool {
+		return plan.isHealthy(region) || !u.mayUse(region) || !p.shouldServe(u, region)
+	})
+}
+
+// shouldServe reports whether u has endpoints in a region, or has had some in an endpoint set.
+func (p *Planner) shouldServe(u *Upstream, region string) bool {
+	return u.hasAddress(region) || p.addresses.hadSetIn(u.Service, region)
 }
 
 // hasAddress reports whether u has an endpoint in a region, other than the placeholder of an empty endpoint set.

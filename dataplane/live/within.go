@@ -51,6 +51,23 @@ func (r *PlannedRegion) fitness(avoid string) fitness {
 	return unavailable
 }
 
+// IsSentAbroad reports whether a request goes to another region only because it may not stay in this node's region.
+// No failover has moved such a request, so the limit for moved requests must not refuse it.
+//
+// An outage or a drain changes the order of regions, and can put the receiver of the moved requests first. The order
+// therefore counts only while all allowed regions are healthy.
+func (p *RegionPlan) IsSentAbroad(allowed routetable.RegionSet, to *PlannedRegion) bool {
+	if slices.ContainsFunc(p.impaired, allowed.Allows) {
+		return false
+	}
+	for i := range p.Regions {
+		if r := &p.Regions[i]; allowed.Allows(r.Region) {
+			return i > 0 && r == to
+		}
+	}
+	return false
+}
+
 // HasUsableWithin reports whether an allowed region has an endpoint that is in service and not in tried.
 func (p *RegionPlan) HasUsableWithin(allowed routetable.RegionSet, tried []*failover.Endpoint) bool {
 	return slices.ContainsFunc(p.Regions, func(r PlannedRegion) bool {
