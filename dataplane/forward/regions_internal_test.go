@@ -31,6 +31,12 @@ func inThreeRegions(t *testing.T) (*Forwarder, *live.Table) {
 // withFailoverOrder is inThreeRegions with a list for failover.regions. Without one, the round-trip times decide.
 func withFailoverOrder(t *testing.T, order ...string) (*Forwarder, *live.Table) {
 	t.Helper()
+	return forwarderIn(t, "eu", order)
+}
+
+// forwarderIn is withFailoverOrder for a node in any region.
+func forwarderIn(t *testing.T, region string, order []string) (*Forwarder, *live.Table) {
+	t.Helper()
 	spec := &routetable.Spec{Routes: []routetable.Route{{
 		Name: "api", Plans: []string{"pro"}, Auth: []routetable.Auth{{APIKey: &routetable.APIKey{}}},
 		CellUpstreams: map[string]string{"c1": "one", "c2": "two"},
@@ -48,13 +54,13 @@ func withFailoverOrder(t *testing.T, order ...string) (*Forwarder, *live.Table) 
 		t.Fatal(err)
 	}
 	node := &endpoint.Node{
-		Region: "eu", Dialer: &dial.Dialer{}, Conns: &upstream.Registry{}, Pauses: &pause.Detector{}, Spawn: func(func()) {}, Log: zerolog.Nop(),
+		Region: region, Dialer: &dial.Dialer{}, Conns: &upstream.Registry{}, Pauses: &pause.Detector{}, Spawn: func(func()) {}, Log: zerolog.Nop(),
 	}
 	node.Pauses.Start(time.Now())
-	regions := live.NewPlanner("eu-1", node, live.NewAddressBook(node, discovery.SystemLookup, nil, zerolog.Nop()), nil, zerolog.Nop())
-	counters := metrics.New("eu", prometheus.NewRegistry())
+	regions := live.NewPlanner(region+"-1", node, live.NewAddressBook(node, discovery.SystemLookup, nil, zerolog.Nop()), nil, zerolog.Nop())
+	counters := metrics.New(region, prometheus.NewRegistry())
 	builder := live.Builder{
-		Region: "eu", Metrics: counters, Regions: regions, Traffic: telemetry.NewTraffic(), UnroutedTraffic: &telemetry.Series{},
+		Region: region, Metrics: counters, Regions: regions, Traffic: telemetry.NewTraffic(), UnroutedTraffic: &telemetry.Series{},
 	}
 	return &Forwarder{Regions: regions, Endpoints: node, Metrics: counters, Pauses: node.Pauses}, builder.Build(table, nil, nil)
 }
@@ -103,6 +109,23 @@ func TestOnlyAFailoverMakesARestrictedRequestAMovedRequest(t *testing.T) {
 		t.Error("a request needs a slot in the first region that it may use")
 	}
 	if !needsSlot("us", "uk") || !needsSlot("eu", "uk") {
+		t.Error("a request that has failed over needs no slot")
+	}
+}
+
+func TestAnAllowedRegionWithoutEndpointsMovesNoRequest(t *testing.T) {
+	fw, table := forwarderIn(t, "ap", []string{"eu", "sa", "us", "uk"})
+	u := table.Upstreams[0]
+	needsSlot := func(regions ...string) bool {
+		return fw.admit(requestWithin(u, regions...), u.Endpoints[2], time.Now()).slot.IsHeld()
+	}
+	if needsSlot("ap", "uk") {
+		t.Error("a request needs a slot because the node's region has no endpoints")
+	}
+	if needsSlot("sa", "uk") {
+		t.Error("a request needs a slot because an earlier region has no endpoints")
+	}
+	if !needsSlot("ap", "us", "uk") {
 		t.Error("a request that has failed over needs no slot")
 	}
 }

@@ -98,6 +98,7 @@ type PlannedRegion struct {
 	isReportedDown bool               // its nodes use none of its endpoints, which seem healthy from here
 	awaitsCheck    bool               // its nodes have not reported a passed health check yet
 	isDrained      bool               // by an operator
+	shouldServe    bool               // it has endpoints, or has lost those of an endpoint set
 
 	Gate   spill.Gate // for moved requests
 	IsFull bool       // requests go elsewhere or are rejected because the region has no capacity for them
@@ -186,7 +187,7 @@ func (u *Upstream) failoverOrder(home string, mesh *Mesh) []string {
 func (p *Planner) updateRegion(
 	now time.Time, u *Upstream, mesh *Mesh, name string, earlier []failover.Region,
 ) (PlannedRegion, failover.Region) {
-	planned := PlannedRegion{Region: name, endpointOf: u.EndpointOf}
+	planned := PlannedRegion{Region: name, endpointOf: u.EndpointOf, shouldServe: p.shouldServe(u, name)}
 	state := mesh.View.Region(u.Name, name, u.Direct)
 	planned.results, state.Judgement = u.judgeRegion(now, name)
 	planned.ownJudgement = state.Judgement

@@ -51,8 +51,8 @@ func (r *PlannedRegion) fitness(avoid string) fitness {
 	return unavailable
 }
 
-// IsSentAbroad reports whether a request goes to another region only because it may not stay in this node's region.
-// No failover has moved such a request, so the limit for moved requests must not refuse it.
+// IsSentAbroad reports whether a request goes to another region only because it is the first allowed region with
+// endpoints. No failover has moved such a request, so the limit for moved requests must not refuse it.
 //
 // An outage or a drain changes the order of regions, and can put the receiver of the moved requests first. The order
 // therefore counts only while all allowed regions are healthy.
@@ -61,7 +61,7 @@ func (p *RegionPlan) IsSentAbroad(allowed routetable.RegionSet, to *PlannedRegio
 		return false
 	}
 	for i := range p.Regions {
-		if r := &p.Regions[i]; allowed.Allows(r.Region) {
+		if r := &p.Regions[i]; r.shouldServe && allowed.Allows(r.Region) {
 			return i > 0 && r == to
 		}
 	}
