@@ -55,7 +55,7 @@ at most 3 s. To stop on a warning about the files themselves, run validate --str
 With --trial, the change starts as a canary rollout to a share of the clients; see 'meshgw
 routes trial'. A trial starts only if no node reports an error. If the route table has a
 trial block, every change starts as a trial unless you give --now. A change that only adds
-or removes tenants or their API keys applies at once.
+or removes tenants or their API keys, or changes their cells or regions, applies at once.
 
 apply exits with 1 if a file is invalid, if --if-version does not match, if a node could
 not serve the change, or if too few nodes serve the new version within --timeout. With a

@@ -58,7 +58,7 @@ func (r *Routes) takenBack(p *replica.PreparedEdit, o api.ApplyOptions, err erro
 		warnings = append(warnings, ofChanged(p, r.hooks.MissingSecrets(next))...)
 	}
 	shown := apiMistakes(warnings[:min(len(warnings), maxDiffs)])
-	applied.Warnings = slices.Concat(applied.Warnings, restoredKeys(p), shown)
+	applied.Warnings = slices.Concat(applied.Warnings, restoredKeys(p), revertedMoves(p), shown)
 	return applied, nil
 }
 

@@ -3,7 +3,6 @@ package table
 import (
 	"bytes"
 	"encoding/json"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -38,25 +37,6 @@ func onlyChangesKeys(c replica.Change) bool {
 		}
 	}
 	return bytes.Equal(edited(c.Kind, c.Before, withoutKeys), edited(c.Kind, c.After, withoutKeys))
-}
-
-// delayedMoves warns of the tenants whose new cell or regions are part of a trial, and so do not apply yet.
-func delayedMoves(p *replica.PreparedEdit) (warnings []api.Mistake) {
-	for _, c := range p.Diff() {
-		before := tenantOf(c.Kind, c.Before)
-		after := tenantOf(c.Kind, c.After)
-		if before == nil || after == nil || len(warnings) == maxUnserved {
-			continue
-		}
-		if before.Cell != after.Cell || !reflect.DeepEqual(before.Regions, after.Regions) {
-			warnings = append(warnings, api.Mistake{
-				Warning: true,
-				Detail: "tenant " + c.Name + " keeps its cell and regions until the trial is applied: " +
-					"to move it now, apply that change by itself",
-			})
-		}
-	}
-	return warnings
 }
 
 // tenantKeys has the hashes of API keys in lower case, by tenant.
