@@ -7,14 +7,23 @@ import { isFailing } from "./harm.js";
 
 const noticeableShare = 0.01; // of failed requests; a large service always has a few errors
 
+// upstreamsOf returns the names of all upstreams to which a route can send a request.
+export function upstreamsOf({ upstream, split = [], plan_upstreams: byPlan = {}, cell_upstreams: byCell = {} }) {
+  const names = [upstream, ...split.map((share) => share.upstream), ...Object.values(byPlan), ...Object.values(byCell)];
+  return [...new Set(names.filter(Boolean))];
+}
+
+// soleUpstreamOf returns the upstream that gets all requests of a route, if there is one.
+const soleUpstreamOf = (route) => (upstreamsOf(route).length === 1 ? route.upstream : undefined);
+
 // servicesOf groups routes by their upstream. A route with several upstreams is a service of its own, because its
 // errors cannot be attributed to one of them.
 export function servicesOf(routes) {
-  const proxied = routes.filter((r) => r.upstream || r.split || r.gather);
-  return [...Map.groupBy(proxied, (r) => (r.upstream ? `upstream ${r.upstream}` : `route ${r.name}`))].map(([key, all]) => ({
+  const proxied = routes.filter((r) => r.split || r.gather || upstreamsOf(r).length > 0);
+  return [...Map.groupBy(proxied, (r) => (soleUpstreamOf(r) ? `upstream ${r.upstream}` : `route ${r.name}`))].map(([key, all]) => ({
     key,
-    name: all[0].upstream ?? `route ${all[0].name}`,
-    upstream: all[0].upstream,
+    name: soleUpstreamOf(all[0]) ?? `route ${all[0].name}`,
+    upstream: soleUpstreamOf(all[0]),
     routes: all.map((r) => r.name),
   }));
 }

@@ -30,11 +30,12 @@ function targetOf(route) {
   return split.flatMap((s, i) => [i > 0 ? ", " : "", nameOf(s), ` ${percent((s.weight ?? 0) / (whole || 1))}`]);
 }
 
-function actionOf({ redirect, respond, files, gather, rate_limits: rateLimits }) {
+function actionOf({ redirect, respond, files, gather, rate_limits: rateLimits, cell_upstreams: byCell, plan_upstreams: byPlan }) {
   if (redirect) return `redirect ${redirect.status ?? 302}`;
   if (files) return `files in ${files.dir}`;
   if (respond) return `response ${respond.status}`;
   if (gather) return `gather ${several(gather.length, "part")}`;
   if (rateLimits) return "rate limit service";
+  if (byCell || byPlan) return "the tenant's upstream";
   return "?";
 }

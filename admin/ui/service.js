@@ -123,9 +123,10 @@ function drawTraffic({ upstreams, routes, shared }) {
     const drained = isDrained(region) || upstreams.some((name) => isDrained(region, name));
     return { region, rps: sum("rps"), errors: sum("errors"), notes: [drained && "drained", faultOf(upstream, region)?.about] };
   }));
-  put(byID("service-regions-rest"), missingFrom(traffic));
+  const origin = routes.length === 0 && shared.length > 0 ? "These are the figures of the shared routes." : "";
+  put(byID("service-regions-rest"), `${origin} ${missingFrom(traffic)}`.trim());
   updateRoutes(routeRates([...routes, ...shared]).map((r) => ({ ...r, isShared: shared.includes(r.route) })));
-  const note = shared.length > 0 ? "The figures of a split route include its other upstreams." : "";
+  const note = shared.length > 0 ? "The figures of a shared route include its other upstreams." : "";
   put(byID("service-routes-rest"), routes.length + shared.length === 0 ? "No route sends its requests to this upstream." : note);
 }
 
@@ -141,7 +142,7 @@ function changeRegion(cells, r) {
 }
 
 function changeRoute(cells, r) {
-  fill(cells[0], r.isShared, () => [linkTo("route", r.route), r.isShared ? el("span", { class: "soft" }, " split") : ""]);
+  fill(cells[0], r.isShared, () => [linkTo("route", r.route), r.isShared ? el("span", { class: "soft" }, " shared") : ""]);
   changeRates(cells, r);
   put(cells[3], millis(r.p50_ms));
   put(cells[4], millis(r.p99_ms));
@@ -150,7 +151,8 @@ function changeRoute(cells, r) {
 function drawEndpoints(scope) {
   const ratesOf = (upstream, e) => loaded?.endpoints?.find((r) => r.upstream === upstream && r.url === e.url && r.region === e.region);
   const upstreams = status.upstreams.filter((u) => scope.upstreams.includes(u.name));
-  const endpoints = upstreams.flatMap((u) => u.endpoints.map((e) => ({ ...e, upstream: u.name, rates: ratesOf(u.name, e) })));
+  const namesUpstream = upstreams.length > 1;
+  const endpoints = upstreams.flatMap((u) => u.endpoints.map((e) => ({ ...e, upstream: u.name, namesUpstream, rates: ratesOf(u.name, e) })));
   updateEndpoints(endpoints.sort((a, b) => isOut(b) - isOut(a) || byName(a.region, b.region) || byName(a.url, b.url)));
   put(byID("service-endpoints-rest"), endpoints.length === 0 ? "There are no endpoints." : "");
 }
@@ -163,7 +165,7 @@ function changeEndpoint(cells, e) {
   put(cells[3], loaded?.endpoints ? rate(rps) : "–");
   put(cells[4], loaded?.endpoints ? rate(errors) : "–", isFailing(errors, rps) ? "n bad" : "n");
   put(cells[5], millis(latency || undefined));
-  put(cells[6], reasonOf(e), isOut(e) ? "fold" : "fold soft");
+  put(cells[6], [e.namesUpstream && `upstream ${e.upstream}`, reasonOf(e)].filter(Boolean).join(" · "), isOut(e) ? "fold" : "fold soft");
 }
 
 function drawFailures({ upstreams, routes }) {

@@ -253,3 +253,51 @@ func exploreMarkup(browser context.Context, t *testing.T, host string) {
 	isText("#tenant-title", "#tenant-facts", "#tenant-quotas", "#tenant-rejections", "#tenant-keys")
 	p.isClean(host)
 }
+
+func TestThePageAttributesRequestsToTheUpstreamsOfCellsAndPlans(t *testing.T) {
+	browser := startBrowser(t)
+	w := newWorld(t)
+	broken := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusInternalServerError)
+	}))
+	t.Cleanup(broken.Close)
+	const key = "a-long-enough-key-of-the-tenant-acme"
+	node := w.start("a", "--shed-cpu", "0")
+	w.says(node, 0, w.applying(fmt.Sprintf(`
+tenants: [{name: acme, plan: pro, cell: c1, identify: {api_key_sha256: ["%x"]}}]
+upstreams:
+  - {name: common, endpoints: [%[2]q]}
+  - {name: fast, endpoints: [%[2]q]}
+  - {name: cell-1, endpoints: [%[3]q]}
+routes:
+  - name: orders
+    match: [{path_prefix: /orders}]
+    auth: [{api_key: {}}]
+    plans: [pro]
+    upstream: common
+    plan_upstreams: {pro: fast}
+    cell_upstreams: {c1: cell-1}
+  - {name: reports, match: [{path_prefix: /reports}], auth: [{api_key: {}}], plans: [pro], cell_upstreams: {c1: cell-1}}
+`, sha256.Sum256([]byte(key)), upstream(t, "working").URL, broken.URL)))
+	request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+node.listen.HTTP+"/orders/7", nil)
+	request.Header.Set("X-Api-Key", key)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = response.Body.Close()
+
+	p := openTab(browser, t, "http://"+node.listen.Admin+"/#service=cell-1", 1440, 900)
+	p.shows("#service-routes", "orders", "reports", "shared")
+	p.shows("#service-failures", "500", "/orders/7")
+	p.shows("#grid", "route orders", "route reports")
+	p.lacks("#grid", "common")
+	p.shows("#routes", "the tenant's upstream")
+
+	is[string](p, `location.hash = "service=common"`)
+	p.shows("#service-title", "common")
+	p.shows("#service-failures-rest", "No failed request")
+	p.press(`#grid a[href="#service=route%20orders"]`)
+	p.shows("#service-endpoints", broken.URL, "upstream cell-1", "upstream fast")
+	p.shows("#service-failures", "/orders/7")
+}
