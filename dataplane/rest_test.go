@@ -43,14 +43,10 @@ func (g *gateway) listenOn(n *virtualNet, l *dataplane.Listener) *gateway {
 	return &at
 }
 
-func inVirtualTime(t *testing.T, test func(*testing.T, *virtualNet)) {
-	t.Helper()
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { test(t, newVirtualNet(t)) })
-}
-
 func TestAnUpstreamRestsUnlessItHasRequestsOrChecks(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		spec := toUpstream(n.startService("eu").addr)
 		checked := spec.Upstreams[0]
 		checked.Name = "checked"
@@ -69,7 +65,9 @@ func TestAnUpstreamRestsUnlessItHasRequestsOrChecks(t *testing.T) {
 }
 
 func TestTheFirstRateAfterARestLeavesOutTheRest(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		g := n.startGateway(dataplane.Config{}, toUpstream(n.startService("eu").addr))
 		g.expectAwake(t, time.Minute)
 		c := g.dial(t)
@@ -98,12 +96,15 @@ func TestEveryKindOfRequestWakesAnUpstreamUntilItsFaultHasEnded(t *testing.T) {
 			return g.listenOn(n, &dataplane.Listener{Name: "mesh", Link: true}), "up", request
 		},
 		"of a TCP route": func(t *testing.T, n *virtualNet) (*gateway, string, string) {
+			t.Helper()
 			g := n.startGateway(dataplane.Config{}, oneTCPRoute(t, tcpURL(down), "", ""))
 			return g.listenOn(n, &dataplane.Listener{Name: "db", TCP: true}), "up", ""
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				n := newVirtualNet(t)
 				g, upstream, request := start(t, n)
 				g.expectAwake(t, time.Minute)
 				c := g.dial(t)
@@ -125,7 +126,9 @@ func TestAnOpenTunnelKeepsItsUpstreamAwake(t *testing.T) {
 	const upgrade = "Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n"
 	for _, protocol := range []string{"tcp", "websocket"} {
 		t.Run(protocol, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				n := newVirtualNet(t)
 				up := n.startRecorder(func(_ string, c net.Conn, r *bufio.Reader) bool {
 					c.SetDeadline(time.Time{})
 					io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\n"+upgrade)
@@ -148,7 +151,9 @@ func TestAnOpenTunnelKeepsItsUpstreamAwake(t *testing.T) {
 }
 
 func TestARequestThatWaitsForARestartKeepsItsUpstreamAwake(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		spec := waitingFor(restarting + ":80")
 		spec.Upstreams[0].Retries.Wait = new(routetable.Duration(time.Minute))
 		g := n.startGateway(dataplane.Config{}, spec)
@@ -163,7 +168,9 @@ func TestARequestThatWaitsForARestartKeepsItsUpstreamAwake(t *testing.T) {
 }
 
 func TestARestingUpstreamFollowsTheBreakersOfItsNeighbours(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		up := n.startService("eu").addr
 		g := n.startGateway(dataplane.Config{}, toUpstream(up))
 		g.expectAwake(t, time.Minute)
@@ -179,7 +186,9 @@ func TestARestingUpstreamFollowsTheBreakersOfItsNeighbours(t *testing.T) {
 }
 
 func TestARestingUpstreamDoesNotOutvoteANeighbourWithRequests(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		g := n.startGateway(dataplane.Config{}, inTwoRegions(n.startService("eu").addr, n.startService("us").addr))
 		g.expectAwake(t, time.Minute)
 		failing := failover.Load{Upstream: "up", Level: failover.Level{Basis: failover.BasisActive, Unhealthy: 50}}
@@ -197,7 +206,9 @@ func TestARestingUpstreamDoesNotOutvoteANeighbourWithRequests(t *testing.T) {
 }
 
 func TestARestingUpstreamFollowsADrainAndStaysAwakeUntilItsRequestsHaveReturned(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		g := n.startGateway(dataplane.Config{}, inTwoRegions(n.startService("eu").addr, n.startService("us").addr))
 		sendSteadily(t, g, get)
 		g.expectAwake(t, 2*time.Minute)
@@ -212,7 +223,9 @@ func TestARestingUpstreamFollowsADrainAndStaysAwakeUntilItsRequestsHaveReturned(
 }
 
 func TestTheStatusOfARestingUpstreamHasTheCurrentOrderOfRegions(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, n *virtualNet) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
 		spec := inTwoRegions(n.startService("eu").addr, n.startService("us").addr)
 		ap := routetable.Endpoint{URL: "http://" + n.startService("ap").addr, Region: "ap"}
 		spec.Upstreams[0].Endpoints = append(spec.Upstreams[0].Endpoints, ap)
