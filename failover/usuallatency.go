@@ -116,7 +116,9 @@ func (u *usualLatency) updateLowest() {
 		lowest.P50 = min(lowest.P50, p.P50)
 		lowest.P90 = min(lowest.P90, p.P90)
 	}
-	u.lowest.Store(&lowest)
+	if lowest != u.get() { // each request of the first second gets here, and must not allocate
+		u.lowest.Store(new(lowest))
+	}
 }
 
 // latencyCounts has the number of responses in each bucket.
