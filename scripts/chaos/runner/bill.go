@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -25,13 +26,45 @@ type backupTimes struct {
 	ended time.Time
 }
 
-// bounds returns how many of a tenant's requests the backup must have counted, and how many it can have counted.
-func (b backupTimes) bounds(all []admission) (least, most int) {
-	for _, a := range all {
-		if b.began.Sub(a.answered) > usageAge {
+// crashLoss is the period whose counts a killed node may lose: two seconds, and one more if its disk is lost too.
+const crashLoss = 3 * time.Second
+
+// crash describes the requests that a killed node may have taken with it.
+type crash struct {
+	from    time.Time
+	until   time.Time
+	entries []string // the IP addresses of the node and its balancer
+}
+
+func (c crash) mayLose(a admission) bool {
+	return slices.Contains(c.entries, a.entry) && a.answered.After(c.from) && a.sent.Before(c.until)
+}
+
+// recordCrash notes that a machine has just been killed. It has no effect on the bounds unless the machine is a node.
+func (w *scenarioRun) recordCrash(m *machine) {
+	now := time.Now()
+	c := crash{from: now.Add(-crashLoss), until: now, entries: []string{m.IP}}
+	if balancer := w.balancers[m.region()]; balancer != nil && slices.Contains(balancer.servers, m) {
+		c.entries = append(c.entries, balancer.IP)
+	}
+	w.ledger.mu.Lock()
+	defer w.ledger.mu.Unlock()
+	w.ledger.crashes = append(w.ledger.crashes, c)
+}
+
+// bounds returns the least and the most that a tenant's bill may show. The bill must have the requests that were
+// answered before due, unless a crash may have lost them. It must have no request that was sent after closed.
+func (l *ledger) bounds(tenant string, due, closed time.Time) (least, most int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, a := range l.admitted[tenant] {
+		mayBeLost := slices.ContainsFunc(l.crashes, func(c crash) bool { return c.mayLose(a) })
+		if a.answered.Before(due) && !mayBeLost {
 			least++
 		}
-		if a.sent.Before(b.ended) {
+	}
+	for _, a := range slices.Concat(l.admitted[tenant], l.doubtful[tenant]) {
+		if a.sent.Before(closed) {
 			most++
 		}
 	}
@@ -45,12 +78,23 @@ func (w *scenarioRun) backup(words []string) error {
 	return err
 }
 
-// billedIs compares each node's list of usage with the requests that the ledger has until the last backup. It checks
-// the sum of the amounts by which the tenants are outside their bounds.
+// billedIs compares the bills with all requests so far.
 func (w *scenarioRun) billedIs(words []string) error {
+	now := time.Now()
+	return w.compareBills(words, now, now)
+}
+
+// restoredIs compares the bills with the requests until the last backup.
+func (w *scenarioRun) restoredIs(words []string) error {
 	if w.lastBackup.began.IsZero() {
 		return errors.New("no backup has been saved")
 	}
+	return w.compareBills(words, w.lastBackup.began.Add(-usageAge), w.lastBackup.ended)
+}
+
+// compareBills checks each node's list of usage, by the sum of the amounts by which the tenants are outside their
+// bounds.
+func (w *scenarioRun) compareBills(words []string, due, closed time.Time) error {
 	tenants, err := w.findTenants(words[0])
 	if err != nil {
 		return err
@@ -60,16 +104,17 @@ func (w *scenarioRun) billedIs(words []string) error {
 		if err != nil {
 			return err
 		}
-		var admitted, listed, missing, extra int
+		var required, possible, listed, missing, extra int
 		for _, tenant := range tenants {
-			least, most := w.lastBackup.bounds(w.ledger.of(tenant))
-			admitted += most
+			least, most := w.ledger.bounds(tenant, due, closed)
+			required += least
+			possible += most
 			listed += used[tenant]
 			missing += max(0, least-used[tenant])
 			extra += max(0, used[tenant]-most)
 		}
-		w.measured("%s lists %d of %d requests", m.name, listed, admitted)
-		w.measured("it lacks %d that are older than %v, and adds %d", missing, usageAge, extra)
+		w.measured("%s lists %d requests, and must list %d to %d", m.name, listed, required, possible)
+		w.measured("the bills lack %d requests, and add %d", missing, extra)
 		return compare(float64(missing+extra), words[2], words[3])
 	})
 }

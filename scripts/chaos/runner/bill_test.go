@@ -27,8 +27,29 @@ func TestABackupMustCountOldRequestsAndMayCountRecentRequests(t *testing.T) {
 	for _, offset := range []time.Duration{-time.Minute, -time.Second, time.Second, time.Minute} {
 		all = append(all, admission{sent: now.Add(offset), answered: now.Add(offset)})
 	}
-	backup := backupTimes{began: now, ended: now.Add(2 * time.Second)}
-	if least, most := backup.bounds(all); least != 1 || most != 3 {
+	l := newLedger()
+	l.admitted["acme"] = all
+	if least, most := l.bounds("acme", now.Add(-usageAge), now.Add(2*time.Second)); least != 1 || most != 3 {
 		t.Errorf("the bounds are %d and %d, want 1 and 3", least, most)
+	}
+}
+
+func TestABillMayLackOnlyTheLastRequestsOfAKilledNode(t *testing.T) {
+	killed := time.Now()
+	at := func(offset time.Duration, entry string) admission {
+		return admission{sent: killed.Add(offset), answered: killed.Add(offset), entry: entry}
+	}
+	l := newLedger()
+	l.crashes = []crash{{from: killed.Add(-crashLoss), until: killed, entries: []string{"eu"}}}
+	l.admitted["acme"] = []admission{
+		at(-time.Minute, "eu"),
+		at(-time.Second, "eu"),
+		at(-time.Second, "us"),
+		at(time.Second, "eu"),
+	}
+	l.doubtful["acme"] = []admission{at(0, "eu")}
+	later := killed.Add(time.Minute)
+	if least, most := l.bounds("acme", later, later); least != 3 || most != 5 {
+		t.Errorf("the bounds are %d and %d, want 3 and 5", least, most)
 	}
 }

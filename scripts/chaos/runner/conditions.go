@@ -25,6 +25,12 @@ func conditions() map[string]verb {
 			about: "each sees exactly these alive",
 			do:    (*scenarioRun).whole,
 		},
+		"only": {
+			least: 1,
+			usage: "only NODE...",
+			about: "each lists exactly these members, and has forgotten all others",
+			do:    (*scenarioRun).only,
+		},
 		"equal": {
 			least: 1,
 			usage: "equal NODE...",
@@ -118,14 +124,33 @@ func conditions() map[string]verb {
 		"usage": {
 			least: 5,
 			usage: "usage TENANTS LIMIT OP N NODE...",
-			about: "the differences between the usage and the admitted requests, added up over the tenants",
-			do:    (*scenarioRun).usageIs,
+			about: "the differences between the usage and the admitted requests, added up over the tenants; " +
+				"the last seconds of a killed node may be missing",
+			do: (*scenarioRun).usageIs,
 		},
 		"billed": {
 			least: 5,
 			usage: "billed TENANTS LIMIT OP N NODE...",
-			about: "like usage, but compares the month's list with the requests until the last backup",
+			about: "like usage, but for the month's list at each node, which must be complete",
 			do:    (*scenarioRun).billedIs,
+		},
+		"restored": {
+			least: 5,
+			usage: "restored TENANTS LIMIT OP N NODE...",
+			about: "like billed, but compares the list with the requests until the last backup",
+			do:    (*scenarioRun).restoredIs,
+		},
+		"confined": {
+			least: 2,
+			usage: "confined TENANT ENDPOINT...",
+			about: "each of these endpoints has received requests of the tenant, and no other endpoint has",
+			do:    (*scenarioRun).confined,
+		},
+		"settled": {
+			least: 3,
+			usage: "settled LOAD ENDPOINT N",
+			about: "the endpoint has served all of the last N requests",
+			do:    (*scenarioRun).settled,
 		},
 		"waited%": {
 			least: 6,
@@ -137,7 +162,7 @@ func conditions() map[string]verb {
 			least: 4,
 			usage: "load NAME FIGURE OP N",
 			about: "sent, failed, failed%, rejected (with 429), dropped (other failures than those of endpoints), " +
-				"p50, p99, slowest, by:ENDPOINT, answer:STATUS, since the last count",
+				"worst-minute% (failed), p50, p99, slowest, failure-p90, by:ENDPOINT, answer:STATUS, since the last count",
 			do: (*scenarioRun).loadIs,
 		},
 	}
@@ -184,7 +209,15 @@ func (w *scenarioRun) await(limit string, check func() error) error {
 
 func (w *scenarioRun) within(words []string) error {
 	began := time.Now()
-	err := w.await(words[0], func() error { return w.judge(words[1:]) })
+	out := w.out
+	var lastCheck strings.Builder // only the figures of the last check are printed
+	w.out = &lastCheck
+	err := w.await(words[0], func() error {
+		lastCheck.Reset()
+		return w.judge(words[1:])
+	})
+	w.out = out
+	say(out, "%s", lastCheck.String())
 	if err == nil {
 		w.measured("so after %v", time.Since(began).Round(time.Millisecond))
 	}
@@ -205,21 +238,30 @@ func (w *scenarioRun) always(words []string) error {
 }
 
 func (w *scenarioRun) whole(names []string) error {
+	return w.listEachOther(names, func(status string) bool { return status == api.MemberAlive })
+}
+
+func (w *scenarioRun) only(names []string) error {
+	return w.listEachOther(names, func(string) bool { return true })
+}
+
+// listEachOther checks that each node lists exactly these nodes, among the members whose status counts.
+func (w *scenarioRun) listEachOther(names []string, isCounted func(status string) bool) error {
 	return w.each(names, func(m *machine) error {
 		s, err := w.status(m)
 		if err != nil {
 			return err
 		}
-		var alive []string
+		var listed []string
 		for _, other := range s.Members {
-			if other.Status == api.MemberAlive {
-				alive = append(alive, other.Name)
+			if isCounted(string(other.Status)) {
+				listed = append(listed, other.Name)
 			}
 		}
 		want := slices.Sorted(slices.Values(names))
-		slices.Sort(alive)
-		if !slices.Equal(alive, want) {
-			return fmt.Errorf("%s sees %v alive", m.name, alive)
+		slices.Sort(listed)
+		if !slices.Equal(listed, want) {
+			return fmt.Errorf("%s sees %v", m.name, listed)
 		}
 		return nil
 	})
@@ -413,11 +455,20 @@ func (w *scenarioRun) loadIs(words []string) error {
 	if err != nil {
 		return err
 	}
-	w.measured("%v", c)
-	if isLatency := slices.Contains([]string{"p50", "p99", "slowest"}, words[1]); isLatency && words[2] == "<=" {
+	w.measured("%.4g, of %v", got, c)
+	isLatency := slices.Contains([]string{"p50", "p99", "slowest", "failure-p90"}, words[1])
+	if isLatency && words[2] == "<=" {
 		got /= float64(max(1, w.script.slack))
 	}
 	return compare(got, words[2], words[3])
+}
+
+func (w *scenarioRun) settled(words []string) error {
+	l := w.loads[words[0]]
+	if l == nil {
+		return fmt.Errorf("there is no load %q", words[0])
+	}
+	return compare(float64(l.soFar().streak(words[1])), ">=", words[2])
 }
 
 // compare checks a figure against a bound, which is a number or a duration. A duration counts in seconds.

@@ -61,7 +61,7 @@ func (w *scenarioRun) newCrowd(pattern string, transport *http.Transport) (*crow
 	}
 	c := &crowd{
 		Transport: transport,
-		ledger:    &w.ledger,
+		ledger:    w.ledger,
 		tenants:   tenants,
 		services:  max(1, w.serviceCount),
 	}

@@ -27,7 +27,8 @@ const (
 
 // deploy sets up nodes as docs/own-ca.md has it, by its own commands and files. Each has
 // /etc/meshgw and /var/lib/meshgw of its own, and finds the others by name. With admin=open, a node's admin port
-// is open to the network and needs a token. With join=none, its settings name no other node.
+// is open to the network and needs a token. With join=none, its settings name no other node. A node whose region has a
+// balancer gets the flags of the manual's recipe.
 func (w *scenarioRun) deploy(words []string) error {
 	a := parseArgs(words)
 	if err := errors.Join(w.makeOnce(), w.nameAll()); err != nil {
@@ -68,7 +69,7 @@ func (w *scenarioRun) makeOnce() error {
 	if err := w.tools(); err != nil {
 		return err
 	}
-	block, err := shellBlock(deployPage, "Keys and certificates")
+	block, err := codeBlock(deployPage, "Keys and certificates", "sh")
 	if err != nil {
 		return err
 	}
@@ -107,18 +108,18 @@ func (w *scenarioRun) environment() []string {
 	return append(os.Environ(), "PATH="+w.path("bin")+":"+os.Getenv("PATH"))
 }
 
-// shellBlock returns the first block of shell commands under a heading of a page.
-func shellBlock(page, heading string) (string, error) {
+// codeBlock returns the first block of a language under a heading of a page.
+func codeBlock(page, heading, language string) (string, error) {
 	data, err := os.ReadFile(page)
 	if err != nil {
 		return "", err
 	}
 	_, section, found := strings.Cut(string(data), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	_, block, opened := strings.Cut(section, "```sh\n")
+	_, block, opened := strings.Cut(section, "```"+language+"\n")
 	block, _, closed := strings.Cut(block, "```")
 	if !found || !opened || !closed {
-		return "", fmt.Errorf("%s has no commands under %q", page, heading)
+		return "", fmt.Errorf("%s has no %s block under %q", page, language, heading)
 	}
 	return block, nil
 }
@@ -152,7 +153,7 @@ func (w *scenarioRun) install(m *machine, a args) error {
 	if err := os.WriteFile(w.path("site/meshgw.yaml"), []byte(text), 0o600); err != nil {
 		return err
 	}
-	block, err := shellBlock(deployPage, "systemd")
+	block, err := codeBlock(deployPage, "systemd", "sh")
 	if err != nil {
 		return err
 	}
@@ -181,7 +182,11 @@ func (w *scenarioRun) unitCommand(m *machine, a args) ([]string, error) {
 	if start == nil {
 		return nil, fmt.Errorf("%s starts no meshgw", unitFile)
 	}
-	line := "exec " + string(start[1])
+	recipeFlags, err := w.balancerFlags(m)
+	if err != nil {
+		return nil, err
+	}
+	line := strings.Join(append([]string{"exec", string(start[1]), recipeFlags}, a.flags...), " ")
 	if a.options["admin"] == "open" {
 		line += " --admin :" + adminPort + " --admin-tokens " + w.path("tokens")
 	}
@@ -303,7 +308,7 @@ func (w *scenarioRun) renew(names []string) error {
 			return fmt.Errorf("%s runs", m.name)
 		}
 		for _, other := range w.order {
-			if !other.Running() || other.port == "" {
+			if !other.Running() || other.port == "" || other.isBalancer {
 				continue
 			}
 			ring, err := os.ReadFile(w.path(other.name + "/var/keyring.json"))

@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -19,21 +21,45 @@ import (
 type ledger struct {
 	mu       sync.Mutex
 	admitted map[string][]admission // by tenant
+	// doubtful has the requests that failed in a way that does not show whether a node had admitted them.
+	doubtful map[string][]admission
+	crashes  []crash
+}
+
+func newLedger() *ledger {
+	return &ledger{admitted: map[string][]admission{}, doubtful: map[string][]admission{}}
 }
 
 // admission is a request that a node has admitted at some moment between two times.
 type admission struct {
 	sent     time.Time
 	answered time.Time
+	entry    string // the IP address of the node or balancer that the client has called
 }
 
 // send sends a request with a tenant's key, and records the request if it reaches an endpoint. It changes req.
 func (l *ledger) send(transport http.RoundTripper, req *http.Request, tenant, key string) (*http.Response, error) {
 	req.Header.Set("X-Api-Key", key)
-	sent := time.Now()
-	resp, err := transport.RoundTrip(req)
-	if err == nil && isFromEndpoint(resp) {
-		l.add(tenant, admission{sent: sent, answered: time.Now()})
+	req.URL.RawQuery += tenantParameter + tenant
+	var attempts atomic.Int32 // the transport sends a request again if a reused connection is closed
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { attempts.Add(1) }}
+	a := admission{sent: time.Now(), entry: req.URL.Hostname()}
+	resp, err := transport.RoundTrip(req.WithContext(httptrace.WithClientTrace(req.Context(), trace)))
+	a.answered = time.Now()
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	doubts := int(attempts.Load())
+	switch {
+	case err != nil:
+	case isFromEndpoint(resp):
+		l.admitted[tenant] = append(l.admitted[tenant], a)
+		doubts--
+	case isRefusal(resp):
+		doubts--
+	}
+	for range doubts {
+		l.doubtful[tenant] = append(l.doubtful[tenant], a)
 	}
 	return resp, err
 }
@@ -41,13 +67,11 @@ func (l *ledger) send(transport http.RoundTripper, req *http.Request, tenant, ke
 // isFromEndpoint reports whether a response comes from an endpoint, and not from the gateway itself.
 func isFromEndpoint(resp *http.Response) bool { return resp.Header.Get("X-Endpoint") != "" }
 
-func (l *ledger) add(tenant string, a admission) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.admitted == nil {
-		l.admitted = map[string][]admission{}
-	}
-	l.admitted[tenant] = append(l.admitted[tenant], a)
+// isRefusal reports whether a node has answered a request without admitting it. A node that lacks the mesh's data
+// refuses with 503.
+func isRefusal(resp *http.Response) bool {
+	code := resp.Header.Get("X-Meshgw-Error")
+	return resp.StatusCode < http.StatusInternalServerError || code == "no_route" || code == "unauthenticated"
 }
 
 // of returns a copy of a tenant's admitted requests.
@@ -100,17 +124,18 @@ func (w *scenarioRun) usageIs(words []string) error {
 	if err := errors.Join(noTenants, noNodes); err != nil {
 		return err
 	}
+	now := time.Now()
 	var admitted, missing, extra, worst int
 	for i, tenant := range tenants {
 		used, err := w.used(nodes[i%len(nodes)], tenant, words[1])
 		if err != nil {
 			return err
 		}
-		seen := len(w.ledger.of(tenant))
-		admitted += seen
-		missing += max(0, seen-used)
-		extra += max(0, used-seen)
-		worst = max(worst, seen-used, used-seen)
+		least, most := w.ledger.bounds(tenant, now, now)
+		admitted += len(w.ledger.of(tenant))
+		missing += max(0, least-used)
+		extra += max(0, used-most)
+		worst = max(worst, least-used, used-most)
 	}
 	w.measured(
 		"%d requests of %d tenants; the usage lacks %d and adds %d, and is off by at most %d for a tenant",

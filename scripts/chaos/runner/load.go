@@ -40,6 +40,15 @@ type counts struct {
 	took         []time.Duration // the durations of the requests that got 200
 	answers      map[string]int  // by status, or what went wrong
 	by           map[string]int  // 200s by endpoint
+	outcomes     []outcome       // in the order in which the requests ended
+}
+
+// outcome is the result of one request.
+type outcome struct {
+	ended    time.Time
+	took     time.Duration
+	failed   bool
+	endpoint string // empty if the request failed
 }
 
 // start begins to send requests.
@@ -53,8 +62,8 @@ func (l *load) start() {
 	}
 	var targets []rig.Target
 	for _, m := range l.nodes {
-		t := rig.Target{Name: m.name, URL: "http://" + m.http()}
-		if l.checksReadiness && len(l.nodes) > 1 {
+		t := rig.Target{Name: m.name, URL: m.url()}
+		if l.checksReadiness && len(l.nodes) > 1 && !m.isBalancer {
 			t.Ready = cmp.Or(m.balanced, "http://"+net.JoinHostPort(m.IP, adminPort)+"/readyz")
 		}
 		targets = append(targets, t)
@@ -79,6 +88,7 @@ func (l *load) count(a rig.Answer) {
 		l.counts.by = map[string]int{}
 	}
 	l.counts.sent++
+	result := outcome{ended: a.At, took: a.Took, failed: true}
 	switch resp := a.Response; {
 	case a.Err != nil:
 		l.counts.failed++
@@ -95,8 +105,11 @@ func (l *load) count(a rig.Answer) {
 	default:
 		l.counts.took = append(l.counts.took, a.Took)
 		l.counts.answers["200"]++
-		l.counts.by[resp.Header.Get("X-Endpoint")]++
+		result.failed = false
+		result.endpoint = resp.Header.Get("X-Endpoint")
+		l.counts.by[result.endpoint]++
 	}
+	l.counts.outcomes = append(l.counts.outcomes, result)
 }
 
 // short returns the last part of an error's text.
@@ -127,11 +140,60 @@ func (l *load) sinceLast() counts {
 }
 
 // quantile is how long a share of the requests took at most.
-func (c counts) quantile(share float64) time.Duration {
-	if len(c.took) == 0 {
+func (c counts) quantile(share float64) time.Duration { return quantile(c.took, share) }
+
+func quantile(sorted []time.Duration, share float64) time.Duration {
+	if len(sorted) == 0 {
 		return 0
 	}
-	return c.took[min(len(c.took)-1, int(share*float64(len(c.took))))]
+	return sorted[min(len(sorted)-1, int(share*float64(len(sorted))))]
+}
+
+// failureQuantile is like quantile, but for the requests that failed.
+func (c counts) failureQuantile(share float64) time.Duration {
+	var took []time.Duration
+	for _, o := range c.outcomes {
+		if o.failed {
+			took = append(took, o.took)
+		}
+	}
+	slices.Sort(took)
+	return quantile(took, share)
+}
+
+// worstMinute returns the highest percentage of failed requests in any full minute.
+func (c counts) worstMinute() (float64, error) {
+	worst := -1.0
+	var end, failed int // the minute has the outcomes from start to end
+	for start, first := range c.outcomes {
+		for ; end < len(c.outcomes) && c.outcomes[end].ended.Sub(first.ended) < time.Minute; end++ {
+			if c.outcomes[end].failed {
+				failed++
+			}
+		}
+		if end == len(c.outcomes) {
+			break
+		}
+		worst = max(worst, 100*float64(failed)/float64(end-start))
+		if first.failed {
+			failed--
+		}
+	}
+	if worst < 0 {
+		return 0, errors.New("the load has been counted for less than a minute")
+	}
+	return worst, nil
+}
+
+// streak returns how many of the latest requests in a row an endpoint has served.
+func (c counts) streak(endpoint string) (length int) {
+	for _, o := range slices.Backward(c.outcomes) {
+		if o.endpoint != endpoint {
+			break
+		}
+		length++
+	}
+	return length
 }
 
 func (c counts) String() string {
@@ -162,6 +224,10 @@ func (c counts) figure(name string) (float64, error) {
 			return 0, errors.New("no request was sent")
 		}
 		return 100 * float64(c.failed) / float64(c.sent), nil
+	case "worst-minute%":
+		return c.worstMinute()
+	case "failure-p90":
+		return c.failureQuantile(0.9).Seconds(), nil
 	case "dropped":
 		return float64(c.dropped), nil
 	case "rejected":

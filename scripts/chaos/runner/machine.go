@@ -24,7 +24,7 @@ const (
 	adminPort = "9901"
 )
 
-// machine is a host with its process: a node or an endpoint.
+// machine is a host with its process: a node, an endpoint or a load balancer.
 type machine struct {
 	name string
 	rig.Host
@@ -42,6 +42,20 @@ type machine struct {
 	port string
 	// balanced is the URL of the load balancer's health check. If it is empty, the admin port's /readyz is used.
 	balanced string
+
+	// received is the file in which an endpoint records its requests. It is empty for other machines.
+	received string
+
+	isBalancer bool
+	servers    []*machine // the nodes behind a balancer
+}
+
+// url returns the address at which clients reach the machine.
+func (m *machine) url() string {
+	if m.isBalancer {
+		return "https://" + m.http()
+	}
+	return "http://" + m.http()
 }
 
 func (m *machine) http() string { return net.JoinHostPort(m.IP, cmp.Or(m.port, httpPort)) }
@@ -160,7 +174,9 @@ func (w *scenarioRun) endpointCommand(m *machine, a args) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.received = w.path(m.name + ".requests")
 	endpoint := rig.Endpoint{
+		Seen:      m.received,
 		Addr:      m.http(),
 		Name:      m.name,
 		Hold:      hold,

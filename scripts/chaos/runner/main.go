@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -33,7 +34,11 @@ func run(ctx context.Context, words []string, out io.Writer) int {
 	dir := flags.String("dir", "scripts/chaos/scenarios", "where the scenarios are")
 	list := flags.Bool("list", false, "name the scenarios")
 	length := flags.Duration("soak", 0, "instead of scenarios: random faults for about so long")
-	seed := flags.Uint64("seed", uint64(time.Now().UnixNano()%1_000_000), "of the faults of a soak")
+	seed := flags.Uint64(
+		"seed",
+		rand.Uint64N(1_000_000),
+		"of the faults of a soak, and of the step choose; random by default",
+	)
 	slack := flags.Int("slack", 1, "factor for the time limits and the bounds of latency, for slow or busy machines")
 	short := flags.Bool("short", false, "leave out the deeds that take long")
 	keep := flags.Bool("keep", false, "keep logs and data of scenarios that pass too")
@@ -60,6 +65,7 @@ func run(ctx context.Context, words []string, out io.Writer) int {
 	}
 	for _, s := range scripts {
 		s.slack = *slack
+		s.seed = *seed
 		if *short {
 			s.shorten()
 		}
@@ -99,10 +105,10 @@ func playAll(ctx context.Context, out io.Writer, scripts []*script, keep bool) i
 		err := play(ctx, out, s, programs, keep)
 		took := time.Since(began).Seconds()
 		if err != nil {
-			say(out, "--- FAIL %s (%.1fs): %v\n\n", s.name, took, err)
+			say(out, "--- FAIL %s (%.1fs, seed %d): %v\n\n", s.name, took, s.seed, err)
 			failed++
 		} else {
-			say(out, "--- PASS %s (%.1fs)\n\n", s.name, took)
+			say(out, "--- PASS %s (%.1fs, seed %d)\n\n", s.name, took, s.seed)
 		}
 		if ctx.Err() != nil {
 			break

@@ -33,9 +33,13 @@ type scenarioRun struct {
 	deeds    []*deed
 
 	roundTrips map[regionPair]time.Duration // set by the step "distance"
+	balancers  map[string]*machine          // by region
+
+	choices []string // set by the step "choose"
+	chosen  string
 
 	keys         map[string]string // the API key of each tenant that the scenario has made
-	ledger       ledger
+	ledger       *ledger
 	serviceCount int         // set by the step "services"
 	lastBackup   backupTimes // set by the step "backup"
 }
@@ -60,8 +64,10 @@ func play(ctx context.Context, out io.Writer, s *script, programs *builds, keep 
 		loads:    map[string]*load{},
 		delays:   map[string]*rig.Delay{},
 		keys:     map[string]string{},
+		ledger:   newLedger(),
 
 		roundTrips: map[regionPair]time.Duration{},
+		balancers:  map[string]*machine{},
 	}
 	defer func() {
 		cancel()

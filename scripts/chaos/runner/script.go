@@ -21,7 +21,8 @@ type script struct {
 	about string // its first line: what is broken, and what must hold
 	steps []step
 	files map[string]string
-	slack int // the factor by which its waits may be longer
+	slack int    // the factor by which its waits may be longer
+	seed  uint64 // decides the step "choose"
 }
 
 // shorten leaves out the deeds that are marked as long.
@@ -108,6 +109,9 @@ func parseScript(name string, data []byte) (*script, error) {
 // check returns the errors of a step that can be found without running it.
 func (s step) check(known map[string]verb) error {
 	v, err := verbOf("step", known, s.words)
+	if err == nil && strings.HasSuffix(v.usage, "STEP") {
+		return step{words: s.words[v.least:]}.check(known)
+	}
 	if err != nil || !strings.HasSuffix(v.usage, "CONDITION") {
 		return err
 	}

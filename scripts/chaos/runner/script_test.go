@@ -47,6 +47,7 @@ func TestAScriptIsRefusedWhereItsLinesAre(t *testing.T) {
 		"# about\nnode a\nexplode a\n":     `x:3: unknown step "explode"`,
 		"# about\nwithin 5s hole a\n":      `x:2: unknown condition "hole"`,
 		"# about\nrequire not whole a b\n": "",
+		"# about\nwhen crash explode a\n":  `x:2: unknown step "explode"`,
 		"# about\nwithin\n":                "x:2: want within D CONDITION",
 	} {
 		_, err := parseScript("x", []byte(text))

@@ -56,10 +56,12 @@ func (w *scenarioRun) signUp(words []string) error {
 		return err
 	}
 	plan := words[1]
-	for _, name := range words[2:] {
+	a := parseArgs(words[2:])
+	flags := strings.Join(a.flags, " ")
+	for _, name := range a.names {
 		// Only the standard output has nothing but the key.
-		const command = "meshgw tenant create %s --plan %s --billing-day %d --key-name ci --wait all > key"
-		create := strings.Fields(fmt.Sprintf(command, name, plan, billingDay(w.began)))
+		const command = "meshgw tenant create %s --plan %s --billing-day %d --key-name ci --wait all %s > key"
+		create := strings.Fields(fmt.Sprintf(command, name, plan, billingDay(w.began), flags))
 		if _, err := w.typedFromPage(tenantsPage, m, create); err != nil {
 			return err
 		}

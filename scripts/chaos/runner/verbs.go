@@ -70,14 +70,32 @@ func verbs() map[string]verb {
 		"load": {
 			least: 1,
 			usage: "load NAME to=NODES rate=N [method=GET] [path=/] [timeout=20s] [tenants=PATTERN] [check=none]",
-			about: "requests, as behind a load balancer; with check=none, also to nodes that are not ready",
+			about: "requests to HAProxy, or to the nodes that are ready; with check=none, to all of the nodes",
 			do:    (*scenarioRun).load,
 		},
 		"balance": {
 			least: 1,
 			usage: "balance NODE...",
-			about: "adds the nodes to the load balancer of every load",
+			about: "adds the nodes to the HAProxy of their region",
 			do:    (*scenarioRun).balance,
+		},
+		"haproxy": {
+			least: 1,
+			usage: "haproxy REGION-X...",
+			about: "load balancers by the recipe of docs/behind-a-load-balancer.md, for the nodes deployed later",
+			do:    (*scenarioRun).addBalancers,
+		},
+		"choose": {
+			least: 2,
+			usage: "choose WORD...",
+			about: "the seed selects one of the words",
+			do:    (*scenarioRun).choose,
+		},
+		"when": {
+			least: 2,
+			usage: "when WORD STEP",
+			about: "takes the step only if the seed has chosen the word",
+			do:    (*scenarioRun).when,
 		},
 		"count": {
 			least: 1,
@@ -218,19 +236,19 @@ func verbs() map[string]verb {
 		},
 		"signup": {
 			least: 3,
-			usage: "signup NODE PLAN TENANT...",
+			usage: "signup NODE PLAN TENANT... [--FLAG...]",
 			about: "tenants with a key named ci, by the commands of docs/sell-an-api.md",
 			do:    (*scenarioRun).signUp,
 		},
 		"backup": {
 			least: 2,
 			usage: "backup NODE FILE",
-			about: "saves a backup, and records its time for the condition billed",
+			about: "saves a backup, and records its time for the condition restored",
 			do:    (*scenarioRun).backup,
 		},
 		"deploy": {
 			least: 1,
-			usage: "deploy NODE... [admin=open] [join=none]",
+			usage: "deploy NODE... [admin=open] [join=none] [--FLAG...]",
 			about: "nodes by the commands and files of docs/own-ca.md; REGION-N in their region",
 			do:    (*scenarioRun).deploy,
 		},
@@ -460,12 +478,13 @@ func (w *scenarioRun) load(words []string) error {
 	}
 	nodes, err := w.find(strings.Split(a.options["to"], ",")...)
 	patience, unclear := a.duration("timeout", 20*time.Second)
-	if err := errors.Join(err, unclear); err != nil {
+	clientTLS, tlsErr := w.clientTLS()
+	if err := errors.Join(err, unclear, tlsErr); err != nil {
 		return err
 	}
 	method := cmp.Or(a.options["method"], "GET")
 	path := cmp.Or(a.options["path"], "/")
-	transport := &http.Transport{MaxIdleConnsPerHost: 256}
+	transport := &http.Transport{MaxIdleConnsPerHost: 256, TLSClientConfig: clientTLS}
 	l := &load{
 		client: &http.Client{Timeout: patience, Transport: transport},
 		method: method,
@@ -482,23 +501,6 @@ func (w *scenarioRun) load(words []string) error {
 	}
 	l.start()
 	w.loads[a.names[0]] = l
-	return nil
-}
-
-// balance adds nodes to every running load. A load pauses until its requests in progress have ended.
-func (w *scenarioRun) balance(names []string) error {
-	added, err := w.find(names...)
-	if err != nil {
-		return err
-	}
-	for _, l := range w.loads {
-		if l.clients == nil {
-			continue
-		}
-		l.stop()
-		l.nodes = append(l.nodes, added...)
-		l.start()
-	}
 	return nil
 }
 
@@ -534,7 +536,10 @@ func (w *scenarioRun) kill(words []string) error {
 			err = errors.Join(err, fmt.Errorf("%s does not run", m.name))
 			continue
 		}
-		deaths.Go(m.Kill)
+		deaths.Go(func() {
+			m.Kill()
+			w.recordCrash(m)
+		})
 	}
 	deaths.Wait()
 	return err
@@ -543,7 +548,7 @@ func (w *scenarioRun) kill(words []string) error {
 func (w *scenarioRun) stop(words []string) error {
 	return w.each(words, func(m *machine) error {
 		began := time.Now()
-		err := m.Stop(20 * time.Second)
+		err := m.Stop(w.script.bound(20 * time.Second))
 		w.measured("%s ended after %v", m.name, time.Since(began).Round(time.Millisecond))
 		return err
 	})
