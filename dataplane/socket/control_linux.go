@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The calls of this file are made for every connection. None of them blocks, so they bypass the Go scheduler for the
-// reasons given in io_linux.go.
+// The calls of this file are made for every connection or large write. None of them blocks, so they bypass the Go
+// scheduler for the reasons given in io_linux.go.
 
 // setOption sets an integer option of a socket. It ignores errors.
 func setOption(fd uintptr, level, name int, value int32) {
@@ -23,6 +23,16 @@ func queueLength(fd, request uintptr) int {
 	var n int32
 	_, _, _ = syscall.RawSyscall(syscall.SYS_IOCTL, fd, request, uintptr(unsafe.Pointer(&n)))
 	return int(n)
+}
+
+// tcpInfo returns the kernel's statistics of a TCP socket. They are all zero after an error, as for a unix socket.
+func tcpInfo(fd uintptr) (info unix.TCPInfo) {
+	size := uint32(unsafe.Sizeof(info))
+	_, _, _ = syscall.RawSyscall6(
+		syscall.SYS_GETSOCKOPT,
+		fd, unix.IPPROTO_TCP, unix.TCP_INFO, uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0,
+	)
+	return info
 }
 
 // shutdownWrite ends the sending side of a socket.

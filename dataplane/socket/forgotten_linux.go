@@ -17,8 +17,8 @@ func IsForgotten(raw syscall.RawConn) (forgotten bool) {
 		return false
 	}
 	_ = raw.Control(func(fd uintptr) {
-		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		forgotten = err == nil && info.Retransmits >= maxUnanswered && info.Unacked > 0
+		info := tcpInfo(fd)
+		forgotten = info.Retransmits >= maxUnanswered && info.Unacked > 0
 	})
 	return forgotten
 }
@@ -30,8 +30,7 @@ func DropUnsent(raw syscall.RawConn) (drops bool) {
 		return false
 	}
 	_ = raw.Control(func(fd uintptr) { // fails only if the socket is closed already
-		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		if err == nil && info.Retransmits > 0 {
+		if tcpInfo(fd).Retransmits > 0 {
 			drops = unix.SetsockoptLinger(int(fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1}) == nil
 		}
 	})

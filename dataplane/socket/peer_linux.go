@@ -25,10 +25,7 @@ func Unacked(raw syscall.RawConn) (n int, lost bool) {
 	}
 	_ = raw.Control(func(fd uintptr) {
 		n = queueLength(fd, unix.SIOCOUTQ)
-		if n > 0 {
-			info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-			lost = err == nil && info.State == unix.BPF_TCP_CLOSE
-		}
+		lost = n > 0 && tcpInfo(fd).State == unix.BPF_TCP_CLOSE
 	})
 	return n, lost
 }
@@ -40,10 +37,9 @@ func SentBytes(raw syscall.RawConn) (acked uint64, unacked bool) {
 		return 0, false
 	}
 	_ = raw.Control(func(fd uintptr) {
-		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
-			acked = info.Bytes_acked
-			unacked = info.Unacked > 0 || info.Notsent_bytes > 0
-		}
+		info := tcpInfo(fd)
+		acked = info.Bytes_acked
+		unacked = info.Unacked > 0 || info.Notsent_bytes > 0
 	})
 	return acked, unacked
 }
@@ -53,10 +49,7 @@ func ReportsProgress(raw syscall.RawConn) (reports bool) {
 	if raw == nil {
 		return false
 	}
-	_ = raw.Control(func(fd uintptr) {
-		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		reports = err == nil && info.Segs_in > 0
-	})
+	_ = raw.Control(func(fd uintptr) { reports = tcpInfo(fd).Segs_in > 0 })
 	return reports
 }
 
@@ -64,9 +57,7 @@ func ReportsProgress(raw syscall.RawConn) (reports bool) {
 func LimitUnsent(raw syscall.RawConn, n int) {
 	if raw != nil {
 		// Errors are ignored, because the limit only saves memory.
-		_ = raw.Control(func(fd uintptr) {
-			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n)
-		})
+		_ = raw.Control(func(fd uintptr) { setOption(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, int32(n)) })
 	}
 }
 

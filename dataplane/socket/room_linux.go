@@ -20,7 +20,7 @@ func SendRoom(raw syscall.RawConn) int {
 
 // unsent returns how many bytes wait in the socket to be sent.
 func unsent(raw syscall.RawConn) (n int) {
-	_ = raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetInt(int(fd), unix.SIOCOUTQNSD) }) // 0 after an error
+	_ = raw.Control(func(fd uintptr) { n = queueLength(fd, unix.SIOCOUTQNSD) }) // 0 after an error
 	return n
 }
 
@@ -35,8 +35,8 @@ func LimitUnread(raw syscall.RawConn, n int) (isNear bool) {
 		return false
 	}
 	_ = raw.Control(func(fd uintptr) { // errors only cost memory
-		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		if err != nil || info.Min_rtt == 0 || time.Duration(info.Min_rtt)*time.Microsecond > nearWithin {
+		roundTrip := time.Duration(tcpInfo(fd).Min_rtt) * time.Microsecond
+		if roundTrip == 0 || roundTrip > nearWithin {
 			return
 		}
 		isNear = true
