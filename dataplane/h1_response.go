@@ -11,6 +11,9 @@ import (
 	"github.com/meshgw/meshgw/dataplane/message"
 )
 
+// chunkEnd follows the data of each chunk.
+var chunkEnd = []byte("\r\n")
+
 // Inform implements Downstream.
 func (f *downstreamH1) Inform(status int, fields []message.Field) {
 	if f.x.Protocol == "HTTP/1.0" {
@@ -145,7 +148,7 @@ func (f *downstreamH1) sendStream(head []byte, r *exchange.Response) ([]byte, er
 		var tail []byte
 		if chunks {
 			b = append(strconv.AppendInt(b, int64(len(piece)), 16), "\r\n"...)
-			tail = []byte("\r\n")
+			tail = chunkEnd
 		}
 		if len(piece) < minVectoredWrite && len(b) < forward.ReadBuffer && r.Stream.Ready() {
 			b = append(append(b, piece...), tail...) // more is ready: write it together
