@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -142,6 +143,9 @@ func TestAnOpenTunnelKeepsItsUpstreamAwake(t *testing.T) {
 				}
 				g.expectAwake(t, time.Minute)
 				c := g.dial(t).send("GET / HTTP/1.1\r\nHost: a\r\n" + upgrade)
+				if _, err := http.ReadResponse(c.r, nil); err != nil { // a client that reads nothing is dropped
+					t.Fatal(err)
+				}
 				g.expectAwake(t, time.Minute, "up")
 				c.Close()
 				g.expectAwake(t, time.Minute)
