@@ -1,6 +1,7 @@
 package dataplane_test
 
 import (
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/testing/needs"
 	"github.com/meshgw/meshgw/internal/testing/proxytest"
 )
@@ -94,4 +96,34 @@ func deleteDuringOutage(t *testing.T, protocol, timeout string) (status int, arr
 	dropPackets(t, first, false)
 	time.Sleep(time.Since(began) + time.Second) // the time between retransmissions doubles
 	return response.Status, deletions.Load()
+}
+
+//test:long
+func TestTheEndOfATCPUploadArrivesAfterPacketLoss(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the kernel's retransmissions; make test-long runs it")
+	}
+	t.Parallel()
+	const last = "the last bytes"
+	addr, accept := acceptingEndpoint(t)
+	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, tcpURL(addr), "", "")).listenTCP(t, nil)
+	client := g.dial(t)
+	server := accept()
+	if err := server.(*net.TCPConn).CloseWrite(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.ReadAll(client.Conn); err != nil {
+		t.Fatal(err)
+	}
+
+	dropPackets(t, server, true)
+	client.send(last)
+	time.Sleep(time.Second) // the gateway's kernel begins to send the bytes again
+	client.Close()
+	g.awaitLog(t, `"status":200`)
+	dropPackets(t, server, false)
+
+	if got, err := io.ReadAll(server); string(got) != last || err != nil {
+		t.Errorf("the server got %q and the error %v, want %q", got, err, last)
+	}
 }
