@@ -143,9 +143,11 @@ func TestAnOpenTunnelKeepsItsUpstreamAwake(t *testing.T) {
 				}
 				g.expectAwake(t, time.Minute)
 				c := g.dial(t).send("GET / HTTP/1.1\r\nHost: a\r\n" + upgrade)
-				if _, err := http.ReadResponse(c.r, nil); err != nil { // a client that reads nothing is dropped
+				response, err := http.ReadResponse(c.r, nil) // a client that reads nothing is dropped
+				if err != nil {
 					t.Fatal(err)
 				}
+				defer response.Body.Close()
 				g.expectAwake(t, time.Minute, "up")
 				c.Close()
 				g.expectAwake(t, time.Minute)
