@@ -190,7 +190,7 @@ func guards() []*entry {
 		Name:        "plan-rate",
 		Route:       `limits: [planned]`,
 		Credentials: asTenant,
-		Effect:      func(p *probe) { p.header(p.get("private"), "ratelimit-policy", `planned@plan:pro";q=2000000;`) },
+		Effect:      func(p *probe) { p.header(p.get("private"), "ratelimit-policy", `planned@plan:pro";q=200000000000;`) },
 	}, {
 		Name:        "maintenance",
 		Feature:     "maintenance",

@@ -30,6 +30,9 @@ import (
 )
 
 // sharedObjects are in every table. The routes let the test wait until both nodes reach the shared services.
+//
+// The RateLimit headers show a limit with a cost only while it is the closest to being used up. So the limits without a
+// cost are huge, and each node is their home: a home on another node rounds what is left down by up to 0.4%.
 const sharedObjects = `
 upstreams:
   - {name: open, endpoints: [{url: "$APP1", region: eu}], circuit_breaker: {enabled: false}}
@@ -41,10 +44,10 @@ routes:
   - {name: mirror, hosts: [mirror.test], upstream: mirror}
   - {name: pages, hosts: [pages.test], upstream: pages}
 limits:
-  - {name: generous, rate: 1000000/s, scope: node}
+  - {name: generous, rate: 100000000000/s, scope: node}
   - {name: tokens, rate: 1000000000/d, cost: llm_tokens}
   - {name: tiered, rate: 1000000000/d, key: [tenant], cost: llm_tokens, tenant_rates: {user-ann: 100000000/d, key-user-ann: 100000000/d}}
-  - {name: planned, rate: 1000000/s, scope: node, key: [tenant], plan_rates: {pro: 2000000/s}}
+  - {name: planned, rate: 100000000000/s, scope: node, key: [tenant], plan_rates: {pro: 200000000000/s}}
   - name: budget
     rate: 1000000000/d
     cost: llm_tokens
@@ -52,7 +55,7 @@ limits:
     reserve_max_tokens: true
     include_usage: true
   - {name: successes, rate: 100000000000/s, scope: node, count: 2xx}
-  - {name: guesses, rate: 100000000000/s, key: [client_ip], count: 401}
+  - {name: guesses, rate: 100000000000/s, scope: region, key: [client_ip], count: 401}
   - {name: regional, rate: 100000000000/s, scope: region}
   - {name: monthly, rate: 1000000000000/month, scope: node}
   - {name: small-month, rate: 5/month, key: ["header:x-account"], scope: node}
