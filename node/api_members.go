@@ -13,9 +13,22 @@ import (
 // failedMembersService is called by other nodes: it returns the members that this node lists as failed.
 const failedMembersService = "failed-members"
 
-// FailedMembers implements admin.FailedMemberLister. Gossip does not tell a new node of the members that failed before
-// it joined, so the other nodes are asked for those members. The ledger adds the nodes that gossip has forgotten.
+// FailedMembers implements admin.FailedMemberLister. It includes the forgotten nodes that only the ledger remembers,
+// so that the operator can remove them.
 func (n *Node) FailedMembers(ctx context.Context) []api.Member {
+	failed := n.failedInGossip(ctx)
+	for _, name := range n.lostNodes() {
+		if !slices.ContainsFunc(failed, func(m api.Member) bool { return m.Name == name }) {
+			failed = append(failed, api.Member{Name: name, Status: api.MemberFailed})
+		}
+	}
+	slices.SortFunc(failed, func(a, b api.Member) int { return cmp.Compare(a.Name, b.Name) })
+	return failed
+}
+
+// failedInGossip returns the failed members that the mesh has not forgotten. A new node does not learn of members that
+// failed before it joined, so it asks the other nodes for their lists.
+func (n *Node) failedInGossip(ctx context.Context) []api.Member {
 	failed := n.ownFailedMembers()
 	isListed := map[string]bool{}
 	for _, info := range n.members.All() {
@@ -28,12 +41,6 @@ func (n *Node) FailedMembers(ctx context.Context) []api.Member {
 			failed = append(failed, m)
 		}
 	}
-	for _, name := range n.lostNodes() {
-		if !slices.ContainsFunc(failed, func(m api.Member) bool { return m.Name == name }) {
-			failed = append(failed, api.Member{Name: name, Status: api.MemberFailed})
-		}
-	}
-	slices.SortFunc(failed, func(a, b api.Member) int { return cmp.Compare(a.Name, b.Name) })
 	return failed
 }
 

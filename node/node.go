@@ -105,7 +105,7 @@ func (n *Node) createAPIParts() {
 		store:   n.self.Dir,
 		events:  n.self.Log,
 		work:    &n.unfinishedWork,
-		failed:  n.FailedMembers,
+		failed:  n.failedInGossip,
 		missing: n.members.MissingPeers,
 	}
 	n.adminBans = n.bans

@@ -17,7 +17,17 @@ import (
 // withOwnKeyrings runs a scenario on a mesh of three nodes that has the tenants "gone" and "other".
 func withOwnKeyrings(t *testing.T, play func(w *world, a, b, c *machine)) {
 	t.Helper()
-	inBubble(t, scenario{nodes: 3, intactDisks: true, hasOwnRoutes: true, ownKeyrings: true}, func(w *world) {
+	withOwnKeyringsIn(t, scenario{}, play)
+}
+
+// withOwnKeyringsIn is like withOwnKeyrings, but takes further settings from s.
+func withOwnKeyringsIn(t *testing.T, s scenario, play func(w *world, a, b, c *machine)) {
+	t.Helper()
+	s.nodes = 3
+	s.intactDisks = true
+	s.hasOwnRoutes = true
+	s.ownKeyrings = true
+	inBubble(t, s, func(w *world) {
 		for _, m := range w.machines {
 			m.copyKeyring(w.keys)
 		}
@@ -227,6 +237,33 @@ func TestANewNodeDoesNotRotateTheKeyWithoutANodeThatFailedBeforeItJoined(t *test
 		time.Sleep(time.Minute)
 		b.cannotRotateWithout(c)
 		b.rotateWithout(c)
+	})
+}
+
+func TestAForgottenNodeWithMonthlyCountsDoesNotBlockAKeyRotation(t *testing.T) {
+	const routes = `
+limits: [{name: monthly, rate: 1000/month}]
+routes: [{name: metered, match: [{path: /metered}], limits: [monthly], respond: {status: 202}}]`
+	withOwnKeyringsIn(t, scenario{forgetFailedAfter: 5 * time.Minute}, func(w *world, a, _, c *machine) {
+		if _, err := a.process.client.Apply(w.t.Context(), []byte(routes), api.ApplyOptions{Wait: "all"}); err != nil {
+			w.log.fail("apply the monthly quota: %v", err)
+		}
+		time.Sleep(time.Minute) // the ledger takes over the counts
+		if status := c.statusFor("/metered", "other"); status != http.StatusAccepted {
+			w.log.fail("the route with the quota answers %d", status)
+		}
+		time.Sleep(auditLag)
+		c.crash()
+		time.Sleep(2 * time.Minute)
+		a.cannotRotateWithout(c)
+
+		time.Sleep(10 * time.Minute)
+		if err := a.rotateKey(); err != nil {
+			w.log.fail("the rotation has ended with %v", err)
+		}
+		if failed := a.process.node.FailedMembers(w.t.Context()); len(failed) != 1 || failed[0].Name != c.name {
+			w.log.fail("got the failed members %v, want the ledger to remember %s", failed, c.name)
+		}
 	})
 }
 
