@@ -78,14 +78,17 @@ backup is cut off or damaged. Use - for standard input.`,
 		if err != nil {
 			return err
 		}
-		return show(cmd.OutOrStdout(), output.value, b.Header, printBackup)
+		return show(cmd.OutOrStdout(), output.value, b.Header, func(w io.Writer, h backup.Header) error {
+			defer printf(cmd.ErrOrStderr(),
+				"Only the checksum was verified. 'meshgw backup restore' also checks that a node can load the backup.\n")
+			return printBackup(w, h)
+		})
 	}
 	return cmd
 }
 
 func printBackup(w io.Writer, h backup.Header) error {
 	printf(w, "The backup is whole.\n")
-	printf(w, "Only its checksum was verified. 'meshgw backup restore' also checks that a node can load it.\n")
 	printf(w, "Saved:      %s at %s, by meshgw %s\n", h.Created.Format(time.RFC3339), h.Node, h.Version)
 	printf(w, "Mesh:       %s\n", cmp.Or(h.Mesh, "no ID yet"))
 	printf(w, "Gossip key: %s\n\n", cmp.Or(h.Key, "none"))

@@ -89,6 +89,21 @@ func TestInspectAndRestoreRefuseABackupThatIsCutOrChanged(t *testing.T) {
 	}
 }
 
+func TestInspectKeepsItsNoteAboutTheChecksumOutOfStandardOutput(t *testing.T) {
+	t.Parallel()
+	const note = "Only the checksum was verified"
+	var stdout, stderr bytes.Buffer
+	if code := run(t.Context(), []string{"backup", "inspect", sampleBackup}, &stdout, &stderr); code != exitOK {
+		t.Fatalf("inspect exited with %d: %s", code, &stderr)
+	}
+	if out := stdout.String(); !strings.HasPrefix(out, "The backup is whole.\nSaved: ") || strings.Contains(out, note) {
+		t.Errorf("standard output has an additional line:\n%s", out)
+	}
+	if !strings.Contains(stderr.String(), note) {
+		t.Errorf("standard error lacks the note: %s", &stderr)
+	}
+}
+
 func TestRestoreNamesWhyItRefusesABackup(t *testing.T) {
 	t.Parallel()
 	whole := readSampleBackup(t)
