@@ -61,3 +61,11 @@ func TestACancellationInABillingColumnIsNotIgnored(t *testing.T) {
 		}
 	}
 }
+
+func TestColumnsNamedCellAndRegionsCanBeIgnored(t *testing.T) {
+	const text = "tenant,key,cell,regions\nacme,k,+1 555 0100,EMEA\n"
+	file := read(t, text, tenantfile.Options{Columns: map[string]string{"cell": "", "regions": ""}})
+	if got := content(file).Tenants[0]; got.Cell != "" || len(got.Regions) > 0 {
+		t.Errorf("got %+v, want no cell and no regions", got)
+	}
+}
