@@ -69,7 +69,6 @@ func (c *servedConn) finishEnding(waits bool) {
 // if it has everything and is silent, or sends too much or for too long.
 func (c *clientConn) linger() {
 	conn := socket.Unwrap(c.Conn)
-	raw := socket.Raw(conn)
 	start := time.Now()
 	c.waitingSince.Store(moment(start)) // the evictor may close the connection
 	unacked := 0                        // bytes that were unacknowledged at the last look
@@ -83,7 +82,7 @@ func (c *clientConn) linger() {
 		}
 		budget -= n
 		now = time.Now()
-		left, lost := socket.Unacked(raw)
+		left, lost := c.undelivered()
 		if left < unacked {
 			accepted = now
 		}
@@ -101,6 +100,16 @@ func (c *clientConn) linger() {
 			return
 		}
 	}
+}
+
+// undelivered is like socket.Unacked, but returns zero if an HTTP/2 client is known to have all responses. Over TLS,
+// the frames that end its connection are longer than farewell, and an unreachable client never acknowledges them.
+func (c *clientConn) undelivered() (n int, lost bool) {
+	n, lost = socket.Unacked(socket.Raw(socket.Unwrap(c.Conn)))
+	if h := c.h2.Load(); h != nil && h.conn.HasDelivered() {
+		return 0, lost
+	}
+	return n, lost
 }
 
 // lingerSilence returns how long a silent client that has everything is waited for. While memory is
@@ -131,7 +140,7 @@ func (c *clientConn) CloseWrite() error {
 
 // Close closes the connection immediately. It first looks at what the client has not acknowledged.
 func (c *clientConn) Close() error {
-	if n, _ := socket.Unacked(socket.Raw(socket.Unwrap(c.Conn))); n > 0 { // 0 if it was closed before
+	if n, _ := c.undelivered(); n > 0 { // 0 if it was closed before
 		c.unacked.Store(int32(n)) // the kernel counts in 32 bits
 	}
 	if c.resets.Load() {

@@ -108,6 +108,7 @@ type Conn struct {
 	acceptedSome    bool           // the endpoint's GOAWAY includes at least one stream
 	lastStream      uint32         // id of the last stream that was opened
 	goAwaySent      bool           // the first of two GOAWAY frames was sent
+	delivered       bool           // see HasDelivered
 	window          int64          // bytes that may be sent on all streams
 	windowEmptyAt   time.Time      // when window became 0; zero while it has room
 	received        int64          // bytes received since the last WINDOW_UPDATE

@@ -360,6 +360,24 @@ func TestALeavingServerLosesNoRequest(t *testing.T) {
 	})
 }
 
+func TestARequestThatCrossesTheGoAwayDoesNotCountAsDelivered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, p := serve(t, func(s *http2.Stream) { _ = s.SendHead(http2.AppendStatus(nil, 204), true, true) }, false)
+		synctest.Wait()
+		c.Leave()
+		if !c.HasDelivered() {
+			t.Error("HasDelivered is false for an idle connection")
+		}
+		if err := request(p, 1, true); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		if c.HasDelivered() {
+			t.Error("HasDelivered is true after a further request")
+		}
+	})
+}
+
 // A client that takes nothing of one answer gets the others, and one that takes nothing at
 // all is let go.
 func TestAnAnswerThatIsNotTakenHoldsUpNoOther(t *testing.T) {

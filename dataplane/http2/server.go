@@ -4,6 +4,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
 // Server returns the server side of a connection, whose requests are served by to. already is what
@@ -32,6 +34,7 @@ func (c *Conn) handleRequest(f frame, h *Head) error {
 	c.skipsIDs = c.skipsIDs || f.stream > c.lastStream+2
 	c.lastStream = f.stream
 	c.wasUsed = true
+	c.delivered = false
 	if why := c.decoder.checkRequest(); why != "" {
 		return streamError{ProtocolError, why}
 	}
@@ -143,12 +146,33 @@ func (c *Conn) Leave() {
 		c.closeIfDrained()
 		return
 	}
+	c.delivered = c.areResponsesAcked()
 	c.goAwaySent = true
 	c.out.buf = appendGoAway(c.out.buf, maxWindow, NoError)
 	c.out.buf = appendPing(c.out.buf, false, []byte("leaving!"))
 	c.out.flushSoon()
 	// The deadline is for a client that does not reply. An error in setting it shows in the next read.
 	_ = c.conn.SetReadDeadline(time.Now().Add(closeTimeout))
+}
+
+// HasDelivered reports whether the client had acknowledged all responses when Leave was called, and has sent no request
+// since. Only control frames can then be unacknowledged.
+func (c *Conn) HasDelivered() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.delivered
+}
+
+// areResponsesAcked reports whether the client is known to have acknowledged all responses. c.mu is held.
+func (c *Conn) areResponsesAcked() bool {
+	if c.lastStream == 0 { // there was no request, but the reply to a PING may be unacknowledged
+		return true
+	}
+	if len(c.streams) > 0 || c.out.writing || len(c.out.buf) > 0 {
+		return false
+	}
+	unacked, _ := socket.Unacked(socket.Raw(socket.Unwrap(c.conn)))
+	return unacked == 0
 }
 
 // sendLastGoAway sends the second GOAWAY, with the last stream that is served. c.mu is held.
