@@ -9,8 +9,9 @@ import { requestsLink } from "./requests.js";
 import { get } from "./stream.js";
 
 const rejectionsShown = 10;
-const searched = 100; // requests; those whose client has left are among them, but are no rejections
+const searched = 100; // requests for each status filter, because not all of them are rejections
 const clientClosed = 499;
+const unavailable = 503;
 
 let defined = new Map(); // the tenants of the route table, by name
 
@@ -27,14 +28,14 @@ export function showTable(table) {
 
 async function load(name) {
   const path = `/v1/tenants/${encodeURIComponent(name)}`;
-  const conditions = new URLSearchParams({ tenant: name, status: "4xx", mesh: 1, limit: searched });
   // The card is useful without its quotas or its requests, so their errors are shown in their place.
   const part = (address) => get(address).catch((error) => ({ error }));
-  const [tenant, usage, list] = await Promise.all([defined.get(name) ?? get(path), part(`${path}/usage`), part(`/v1/requests?${conditions}`)]);
-  return { tenant, usage, list };
+  const listWith = (status) => part(`/v1/requests?${new URLSearchParams({ tenant: name, status, mesh: 1, limit: searched })}`);
+  const [tenant, usage, ...lists] = await Promise.all([defined.get(name) ?? get(path), part(`${path}/usage`), listWith("4xx"), listWith(unavailable)]);
+  return { tenant, usage, lists };
 }
 
-function show({ tenant, usage, list, error } = {}) {
+function show({ tenant, usage, lists, error } = {}) {
   byID("tenant-body").hidden = !tenant;
   put(byID("tenant-about"), tenant ? (defined.has(tenant.name) ? "defined in the route table" : "stored in the mesh") : "");
   if (!tenant) {
@@ -42,15 +43,25 @@ function show({ tenant, usage, list, error } = {}) {
     panel.say(text ?? "loading…", error ? "warn" : "soft");
     return;
   }
-  const rejections = (list.requests ?? []).filter((r) => r.status !== clientClosed).slice(0, rejectionsShown);
+  const rejections = lastRejections(lists);
   panel.say(verdictOf(tenant, rejections), "warn");
   const facts = factsOf(tenant);
   fill(byID("tenant-facts"), JSON.stringify(facts), () => facts.map(([term, value]) => el("div", {}, el("dt", {}, term), el("dd", {}, value))));
   showQuotas(usage);
-  showRejections(tenant.name, rejections, list);
+  showRejections(tenant.name, rejections, lists);
   updateKeys(tenant.keys ?? []);
   put(byID("tenant-keys-rest"), tenant.keys?.length === 0 ? "The tenant has no keys." : "");
   byID("tenant-keys").closest(".part").hidden = !tenant.keys;
+}
+
+// isRejection leaves out the requests whose client has left, and those that a service itself has answered with 503.
+const isRejection = (r) => (r.status === unavailable ? Boolean(r.error) : r.status !== clientClosed);
+
+// lastRejections returns the newest rejections of all lists, starting with the newest.
+function lastRejections(lists) {
+  const rejections = lists.flatMap((list) => list.requests ?? []).filter(isRejection);
+  rejections.sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
+  return rejections.slice(0, rejectionsShown);
 }
 
 // limitOf returns the name that a request's limit has among the quotas, without the plan or tenant that has its own rate.
@@ -106,9 +117,10 @@ function changeQuota(cells, q) {
   put(cells[4], notes.filter(Boolean).join(" · "));
 }
 
-function showRejections(name, rejections, list) {
+function showRejections(name, rejections, lists) {
   updateRejections(rejections);
-  const state = list.error?.message ?? `${rejections.length === 0 ? "No rejected request is on record." : ""} ${missingFrom(list)}`;
+  const error = lists.find((list) => list.error)?.error;
+  const state = error?.message ?? `${rejections.length === 0 ? "No rejected request is on record." : ""} ${missingFrom(...lists)}`;
   fill(byID("tenant-rejections-rest"), `${name} ${state}`, () => [
     `${state} A request with an unknown key has no tenant, so it is not listed here. `,
     requestsLink({ tenant: name }, `tenant ${name}`, "List all requests"),

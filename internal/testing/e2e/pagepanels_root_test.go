@@ -261,11 +261,19 @@ func TestThePageAttributesRequestsToTheUpstreamsOfCellsAndPlans(t *testing.T) {
 		w.WriteHeader(http.StatusInternalServerError)
 	}))
 	t.Cleanup(broken.Close)
+	busy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	t.Cleanup(busy.Close)
 	const key = "a-long-enough-key-of-the-tenant-acme"
+	const boundKey = "a-long-enough-key-of-the-tenant-bound"
 	node := w.start("a", "--shed-cpu", "0")
 	w.says(node, 0, w.applying(fmt.Sprintf(`
-tenants: [{name: acme, plan: pro, cell: c1, identify: {api_key_sha256: ["%x"]}}]
+tenants:
+  - {name: acme, plan: pro, cell: c1, identify: {api_key_sha256: ["%x"]}}
+  - {name: bound, plan: pro, cell: c2, regions: [moon], identify: {api_key_sha256: ["%[4]x"]}}
 upstreams:
+  - {name: busy, endpoints: [%[5]q]}
   - {name: common, endpoints: [%[2]q]}
   - {name: fast, endpoints: [%[2]q]}
   - {name: cell-1, endpoints: [%[3]q]}
@@ -278,14 +286,23 @@ routes:
     plan_upstreams: {pro: fast}
     cell_upstreams: {c1: cell-1}
   - {name: reports, match: [{path_prefix: /reports}], auth: [{api_key: {}}], plans: [pro], cell_upstreams: {c1: cell-1}}
-`, sha256.Sum256([]byte(key)), upstream(t, "working").URL, broken.URL)))
-	request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+node.listen.HTTP+"/orders/7", nil)
-	request.Header.Set("X-Api-Key", key)
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		t.Fatal(err)
+  - {name: search, match: [{path_prefix: /search}], auth: [{api_key: {}}], plans: [pro], upstream: busy}
+  - {name: gold, match: [{path_prefix: /gold}], auth: [{api_key: {}}], tenants: [acme], upstream: busy}
+`, sha256.Sum256([]byte(key)), upstream(t, "working").URL, broken.URL, sha256.Sum256([]byte(boundKey)), busy.URL)))
+	call := func(apiKey, path string, want int) {
+		t.Helper()
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+node.listen.HTTP+path, nil)
+		request.Header.Set("X-Api-Key", apiKey)
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = response.Body.Close()
+		if response.StatusCode != want {
+			t.Errorf("%s got the status %d, want %d", path, response.StatusCode, want)
+		}
 	}
-	_ = response.Body.Close()
+	call(key, "/orders/7", http.StatusInternalServerError)
 
 	p := openTab(browser, t, "http://"+node.listen.Admin+"/#service=cell-1", 1440, 900)
 	p.shows("#service-routes", "orders", "reports", "shared")
@@ -300,4 +317,16 @@ routes:
 	p.press(`#grid a[href="#service=route%20orders"]`)
 	p.shows("#service-endpoints", broken.URL, "upstream cell-1", "upstream fast")
 	p.shows("#service-failures", "/orders/7")
+
+	// The tenant's card lists the gateway's own 503 responses among the client errors, but not the 503 of a service.
+	call(boundKey, "/gold", http.StatusForbidden)
+	call(boundKey, "/reports/8", http.StatusServiceUnavailable)
+	call(boundKey, "/search/9", http.StatusServiceUnavailable)
+	call(key, "/search/10", http.StatusServiceUnavailable)
+	is[string](p, `location.hash = "tenant=bound"`)
+	p.shows("#tenant-rejections", "503 no_upstream_for_tenant", "/reports/8", "503 no_healthy_upstream", "/search/9", "/gold")
+	p.shows("#tenant-state", "The gateway last rejected a request", "503 no_healthy_upstream")
+	p.lacks("#tenant", "No rejected request")
+	is[string](p, `location.hash = "tenant=acme"`)
+	p.shows("#tenant", "Tenant acme", "c1", "No rejected request")
 }
