@@ -23,7 +23,10 @@ func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) Problems {
 		bypassing: map[*match.Match[Rule]]bool{},
 	}
 	for i := range part.Routes {
-		if r := t.Rule(part.Routes[i].Name); r != nil && isChanged(r.Spec.ID()) {
+		if !isChanged(part.Routes[i].ID()) {
+			continue
+		}
+		if r := t.Rule(part.Routes[i].Name); r != nil {
 			a.changed[r] = i
 		}
 	}

@@ -14,20 +14,26 @@ import (
 // requests or their upstreams have no endpoints, and of those that get all requests of another route.
 // It also warns of the upstreams of part whose sticky cookie has no effect, because another upstream overwrites it.
 func (t *Table) Unused(part *Spec) (warnings Problems) {
-	written := map[*Rule]int{} // index in part
+	return t.UnusedAmong(part, func(ID) bool { return true })
+}
+
+// UnusedAmong is like Unused, but examines a route of part only if isChanged selects it.
+func (t *Table) UnusedAmong(part *Spec, isChanged func(ID) bool) (warnings Problems) {
+	written := make(map[string]int, len(part.Routes)) // index in part, by name
 	for i := range part.Routes {
-		if r := t.Rule(part.Routes[i].Name); r != nil {
-			written[r] = i
-		}
+		written[part.Routes[i].Name] = i
 	}
 	warn := func(name warning, r *Rule, field, format string, args ...any) {
-		path := check.Element("routes", written[r])
+		path := check.Element("routes", written[r.Name])
 		if field != "" {
 			path += "." + field
 		}
 		warnings = warnings.withWarning(name, r.Spec, path, format, args...)
 	}
 	for i := range part.Routes {
+		if !isChanged(part.Routes[i].ID()) {
+			continue
+		}
 		r := t.Rule(part.Routes[i].Name)
 		if r == nil {
 			continue
@@ -62,11 +68,11 @@ func (t *Table) Unused(part *Spec) (warnings Problems) {
 		}
 	}
 	for _, r := range t.rules {
-		if _, isWritten := written[r]; isWritten {
+		if _, isWritten := written[r.Name]; isWritten {
 			continue
 		}
 		if by := t.coveredWhole(r); by != nil {
-			if _, isWritten := written[by]; isWritten {
+			if _, isWritten := written[by.Name]; isWritten && isChanged(by.Spec.ID()) {
 				warn(warnShadowed, by, "", "gets all requests of route %q, so that route is no longer used", r.Name)
 			}
 		}

@@ -70,3 +70,20 @@ func TestARouteIsComparedWithTheWholeTable(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheChangedRoutesOfAFileAreExamined(t *testing.T) {
+	t.Parallel()
+	file, err := routefile.Decode(nil, tabletest.File(`routes:
+- {name: a, match: [{path_prefix: /api/a}], respond: {status: 200}}
+- {name: b, match: [{path_prefix: /api/b}], respond: {status: 200}}
+- {name: wide, match: [{path_regex: '/api/.*'}], respond: {status: 200}}
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	table, _ := routetable.Compile(file.Spec)
+	got := table.UnusedAmong(file.Spec, func(id routetable.ID) bool { return id.Name == "b" })
+	if len(got) != 1 || got[0].Object != "route/b" || got[0].Path != "routes[1].match[0]" {
+		t.Errorf("got the warnings %v, want one for the route b", got)
+	}
+}

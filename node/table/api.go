@@ -328,7 +328,7 @@ func (r *Routes) warningsAbout(
 	}
 	if next != nil {
 		background.Yield()
-		all = append(all, next.Unused(file.Spec)...)
+		all = append(all, next.UnusedAmong(file.Spec, isWanted)...)
 		background.Yield()
 		all = append(all, next.Bypassed(file.Spec, isWanted)...)
 		background.Yield()
