@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/limitwaits"
+	"github.com/meshgw/meshgw/internal/sched/background"
 )
 
 // Load is the current load of a Server.
@@ -117,14 +118,14 @@ func neverReached(u *live.Upstream, e *endpoint.Endpoint) bool {
 }
 
 // EachEndpoint calls visit for every address of every endpoint, including the endpoints of a table on trial. region is
-// empty if the endpoint is in every region. EachEndpoint pauses now and then, so that requests go first.
+// empty if the endpoint is in every region. EachEndpoint yields now and then, so that requests go first.
 func (s *Server) EachEndpoint(visit func(upstream, region string, e *failover.Endpoint)) {
 	table := s.table.Load()
 	upstreams := table.Upstreams
 	if table.Trial != nil {
 		upstreams = slices.Concat(upstreams, table.Trial.Live.Upstreams)
 	}
-	for u := range live.InSteps(upstreams) {
+	for u := range background.InSteps(upstreams) {
 		for _, e := range u.Endpoints {
 			visit(u.Name, e.Address.Region, e.State)
 		}
@@ -158,22 +159,40 @@ func (s *Server) RegionSplits() []RegionSplit {
 	var all []RegionSplit
 	now := time.Now()
 	for _, u := range s.table.Load().Upstreams {
-		plan := s.regions.CurrentPlan(now, u)
-		split := RegionSplit{Upstream: u.Name, Refused: plan.RejectedShare()}
-		for i, r := range plan.Regions {
-			split.Regions = append(split.Regions, RegionShare{
-				Region:  r.Region,
-				Share:   plan.ActualShare(i),
-				Room:    r.FreeCapacity,
-				Failing: r.Judgement.Fault != failover.NoFault,
-				Reason:  r.Reason(),
-				Since:   r.FailingSince().UTC(),
-				Full:    r.IsFull,
-			})
-		}
-		all = append(all, split)
+		all = append(all, s.regionSplit(u, now))
 	}
 	return all
+}
+
+func (s *Server) regionSplit(u *live.Upstream, now time.Time) RegionSplit {
+	plan := s.regions.CurrentPlan(now, u)
+	split := RegionSplit{Upstream: u.Name, Refused: plan.RejectedShare()}
+	for i, r := range plan.Regions {
+		split.Regions = append(split.Regions, RegionShare{
+			Region:  r.Region,
+			Share:   plan.ActualShare(i),
+			Room:    r.FreeCapacity,
+			Failing: r.Judgement.Fault != failover.NoFault,
+			Reason:  r.Reason(),
+			Since:   r.FailingSince().UTC(),
+			Full:    r.IsFull,
+		})
+	}
+	return split
+}
+
+// EachUpstream yields the results of RegionSplits and Upstreams for one upstream at a time. The list of endpoints is
+// valid only until the next upstream is yielded.
+func (s *Server) EachUpstream(yield func(RegionSplit, []UpstreamStatus) bool) {
+	var endpoints []UpstreamStatus
+	now := time.Now()
+	for u := range background.InSteps(s.table.Load().Upstreams) {
+		split := s.regionSplit(u, now)
+		endpoints = appendStatuses(endpoints[:0], u, now, s.regions.Mesh.Load().LostRegions)
+		if !yield(split, endpoints) {
+			return
+		}
+	}
 }
 
 // Loads returns what this node reports on each upstream: its traffic and free capacity.

@@ -106,17 +106,19 @@ func (n *Node) diagnoseSelf() api.Diagnosis {
 
 // factsWith returns the facts of this node, without its traffic. A node that states lacks counts as reachable.
 func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
-	status := n.Status()
+	status := n.statusWithoutUpstreams()
+	unfinished := n.unfinished()
+	upstreams, upstreamUses := n.upstreamFacts(unfinished.ClosedWays)
 	f := doctor.Facts{
 		Node:         n.self.Config.Node.Name,
 		Region:       n.self.Config.Node.Region,
 		Build:        n.self.Build,
 		Routes:       status.Routes,
 		Drift:        status.Drift,
-		Upstreams:    unhealthyUpstreams(status.Upstreams, n.routes.Table(), n.regionLinks.Closed()),
+		Upstreams:    upstreams,
 		Members:      n.memberFacts(states),
 		Isolated:     status.Isolated,
-		Uses:         n.resourceUsage(status.Upstreams),
+		Uses:         n.resourceUsage(upstreamUses),
 		Shedding:     n.report.Phase() == roster.Shedding,
 		Certificates: append(n.certificateFacts(), n.automaticCertificates(maxAutomatic)...),
 		Unissued:     unissued(status.Certificates),
@@ -152,7 +154,7 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	f.Unverified = unverified(n.routes.Table())
 	f.Keys, f.Sealed = n.keys.keyUsage(n.self.Now().UTC())
 	f.Started = n.self.Started.UTC()
-	f.Unfinished = n.unfinished()
+	f.Unfinished = unfinished
 	if e := n.enrollment; e != nil {
 		f.Enrolled = true
 		f.RenewalError = e.RenewalError()
@@ -167,42 +169,52 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	return f
 }
 
-// unhealthyUpstreams returns all upstreams, but of their endpoints only the unhealthy ones.
-func unhealthyUpstreams(all []api.Upstream, table *routetable.Table, closed []doctor.ClosedRegion) []doctor.Upstream {
-	out := []doctor.Upstream{}
-	for _, u := range all {
-		sick := doctor.Upstream{Name: u.Name, Total: map[string]int{}, Refused: u.Refused, Alone: u.Alone}
-		if slices.ContainsFunc(closed, func(c doctor.ClosedRegion) bool { return c.Reason == u.Alone }) {
-			sick.Alone = "" // reported as a closed region
+// upstreamFacts returns the facts of all upstreams, and the limits that they are close to.
+func (n *Node) upstreamFacts(closed []doctor.ClosedRegion) (all []doctor.Upstream, uses []doctor.Use) {
+	table := n.routes.Table()
+	all = make([]doctor.Upstream, 0, len(table.Services()))
+	for u := range n.eachUpstream(closed) {
+		service := table.Service(u.Name)
+		all = append(all, factsOfUpstream(u, service, closed))
+		if service != nil { // otherwise the table has changed meanwhile
+			uses = append(uses, upstreamUsage(u, service)...)
 		}
-		if service := table.Service(u.Name); service != nil {
-			sick.TCP = service.Protocol == routetable.TCP
-			// The usual check of a TCP upstream only connects, so it would not find a hung endpoint.
-			sick.Unchecked = service.Check == nil && len(u.Endpoints) > 1 && !sick.TCP
-			if slices.Contains(service.Spec.IgnoreWarnings, "no-failover") &&
-				u.Alone == service.Spec.NoFailoverReason() {
-				sick.Alone = "" // the route file says that it is intended
-			}
-		}
-		for _, r := range u.Regions {
-			if r.Failing {
-				sick.Failing = append(sick.Failing, r)
-			}
-			if r.Full {
-				sick.Full = append(sick.Full, r.Region)
-			}
-		}
-		for _, e := range u.Endpoints {
-			sick.Total[e.Region]++
-			isResting := e.State == dataplane.Asleep || e.State == dataplane.Starting || e.State == stateStandby
-			if !e.Healthy && !isResting {
-				e.Verdicts = nil // each node reports its own
-				sick.Bad = append(sick.Bad, e)
-			}
-		}
-		out = append(out, sick)
 	}
-	return out
+	return all, uses
+}
+
+// factsOfUpstream returns the facts of u, which list only its unhealthy endpoints. service may be nil.
+func factsOfUpstream(u api.Upstream, service *routetable.Service, closed []doctor.ClosedRegion) doctor.Upstream {
+	sick := doctor.Upstream{Name: u.Name, Total: map[string]int{}, Refused: u.Refused, Alone: u.Alone}
+	if slices.ContainsFunc(closed, func(c doctor.ClosedRegion) bool { return c.Reason == u.Alone }) {
+		sick.Alone = "" // reported as a closed region
+	}
+	if service != nil {
+		sick.TCP = service.Protocol == routetable.TCP
+		// The usual check of a TCP upstream only connects, so it would not find a hung endpoint.
+		sick.Unchecked = service.Check == nil && len(u.Endpoints) > 1 && !sick.TCP
+		if slices.Contains(service.Spec.IgnoreWarnings, "no-failover") &&
+			u.Alone == service.Spec.NoFailoverReason() {
+			sick.Alone = "" // the route file says that it is intended
+		}
+	}
+	for _, r := range u.Regions {
+		if r.Failing {
+			sick.Failing = append(sick.Failing, r)
+		}
+		if r.Full {
+			sick.Full = append(sick.Full, r.Region)
+		}
+	}
+	for _, e := range u.Endpoints {
+		sick.Total[e.Region]++
+		isResting := e.State == dataplane.Asleep || e.State == dataplane.Starting || e.State == stateStandby
+		if !e.Healthy && !isResting {
+			e.Verdicts = nil // each node reports its own
+			sick.Bad = append(sick.Bad, e)
+		}
+	}
+	return sick
 }
 
 // keepWorstUpstreams counts the upstreams of f and their endpoints, and then keeps the upstreams with the most problems.
@@ -263,9 +275,8 @@ func (n *Node) memberFacts(states map[string]reach.State) []doctor.Member {
 	return all
 }
 
-// resourceUsage returns how much of each resource is used. Upstreams are included only if they
-// are near their limit.
-func (n *Node) resourceUsage(upstreams []api.Upstream) []doctor.Use {
+// resourceUsage returns how much of each resource is used. It ends with the given usage of upstreams.
+func (n *Node) resourceUsage(upstreams []doctor.Use) []doctor.Use {
 	load := n.plane.Load()
 	open, files := machine.Descriptors()
 	memory, most := machine.CgroupMemory(os.DirFS("/"))
@@ -283,33 +294,32 @@ func (n *Node) resourceUsage(upstreams []api.Upstream) []doctor.Use {
 		{What: doctor.LimitUsers, Used: float64(users), Limit: float64(remembered)},
 	}
 	all = append(all, n.limiterShortages()...)
-	table := n.routes.Table()
-	for _, u := range upstreams {
-		service := table.Service(u.Name)
-		if service == nil {
-			continue // the table has changed meanwhile
-		}
-		if 2*u.Pending >= service.MaxPending && u.Pending > 0 {
+	all = append(all, upstreams...)
+	return all[:min(len(all), maxUpstreams)]
+}
+
+// upstreamUsage returns the limits that an upstream or its endpoints are close to.
+func upstreamUsage(u api.Upstream, service *routetable.Service) (all []doctor.Use) {
+	if 2*u.Pending >= service.MaxPending && u.Pending > 0 {
+		all = append(all, doctor.Use{
+			What:  doctor.UpstreamPending,
+			Of:    u.Name,
+			Used:  float64(u.Pending),
+			Limit: float64(service.MaxPending),
+		})
+	}
+	for _, e := range u.Endpoints {
+		hasLimit := service.Protocol != routetable.TCP || service.Spec.MaxConnections > 0
+		if hasLimit && e.Inflight >= service.MaxConnections {
 			all = append(all, doctor.Use{
-				What:  doctor.UpstreamPending,
-				Of:    u.Name,
-				Used:  float64(u.Pending),
-				Limit: float64(service.MaxPending),
+				What:  doctor.UpstreamBusy,
+				Of:    e.URL,
+				Used:  float64(e.Inflight),
+				Limit: float64(service.MaxConnections),
 			})
 		}
-		for _, e := range u.Endpoints {
-			hasLimit := service.Protocol != routetable.TCP || service.Spec.MaxConnections > 0
-			if hasLimit && e.Inflight >= service.MaxConnections {
-				all = append(all, doctor.Use{
-					What:  doctor.UpstreamBusy,
-					Of:    e.URL,
-					Used:  float64(e.Inflight),
-					Limit: float64(service.MaxConnections),
-				})
-			}
-		}
 	}
-	return all[:min(len(all), maxUpstreams)]
+	return all
 }
 
 // limiterShortages returns the resources that the limiter has recently run out of.

@@ -13,6 +13,12 @@ import (
 
 // Status returns the whole state of this node.
 func (n *Node) Status() api.Status {
+	s := n.statusWithoutUpstreams()
+	s.Upstreams = n.upstreams()
+	return s
+}
+
+func (n *Node) statusWithoutUpstreams() api.Status {
 	table := n.routes.Table()
 	s := api.Status{
 		Node:     apiNode(n.report.State()),
@@ -30,9 +36,8 @@ func (n *Node) Status() api.Status {
 			Blamed:    n.routeTrends().Blame(n.self.Now()),
 			Trial:     n.trials.ShowRunning(),
 		},
-		Drift:     n.drift.Status(n.members.ExpectedNodes()),
-		Upstreams: n.upstreams(),
-		Limits:    n.limitStatus(),
+		Drift:  n.drift.Status(n.members.ExpectedNodes()),
+		Limits: n.limitStatus(),
 
 		Certificates: n.automatic.status(),
 		DNS:          n.dns.status(),

@@ -3,12 +3,14 @@ package node
 import (
 	"cmp"
 	"context"
+	"iter"
 	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/healthreason"
 	"github.com/meshgw/meshgw/node/links"
@@ -23,91 +25,117 @@ func (n *Node) EndpointTraffic(ctx context.Context, mesh bool, upstreams []strin
 // upstreams returns the upstreams of the data plane with their endpoints, and what the live
 // nodes report about each.
 func (n *Node) upstreams() []api.Upstream {
-	table := n.routes.Table()
-	places := map[string]int{}
-	routed := map[*routetable.Service]bool{}
+	all := make([]api.Upstream, 0, len(n.routes.Table().Services()))
+	for u := range n.eachUpstream(n.regionLinks.Closed()) {
+		u.Endpoints = slices.Clone(u.Endpoints)
+		all = append(all, u)
+	}
+	return all
+}
+
+// eachUpstream is like upstreams, but yields one upstream at a time. Its Endpoints are valid only until the next
+// upstream is yielded. closed lists the regions that cannot take over.
+func (n *Node) eachUpstream(closed []doctor.ClosedRegion) iter.Seq[api.Upstream] {
+	return func(yield func(api.Upstream) bool) {
+		table := n.routes.Table()
+		routed := routedServices(table)
+		details := n.endpointDetails()
+		endpoints := []api.Endpoint{}
+		for d, statuses := range n.plane.EachUpstream {
+			u := api.Upstream{Name: d.Upstream, Refused: d.Refused, Regions: []api.RegionShare{}}
+			for _, r := range d.Regions {
+				u.Regions = append(u.Regions, api.RegionShare(r))
+			}
+			service := table.Service(d.Upstream)
+			u.TCP = service != nil && service.Protocol == routetable.TCP
+			if routed[service] {
+				u.Alone = cmp.Or(service.Spec.NoFailoverReason(), links.NoFailoverReason(otherRegions(d), closed))
+			}
+			endpoints = endpoints[:0]
+			for _, e := range statuses {
+				u.Pending = e.Pending
+				endpoints = append(endpoints, details.apiEndpoint(e))
+			}
+			if service != nil && service.IsStrict() {
+				markStandby(endpoints)
+			}
+			u.Endpoints = endpoints
+			if !yield(u) {
+				return
+			}
+		}
+	}
+}
+
+// routedServices returns the upstreams that a route sends requests to.
+func routedServices(table *routetable.Table) map[*routetable.Service]bool {
+	routed := make(map[*routetable.Service]bool, len(table.Services()))
 	for _, rule := range table.Rules() {
 		for _, target := range rule.Targets {
 			routed[target.Upstream] = true
 		}
 	}
-	verdicts, checks := n.verdicts()
-	closed := n.regionLinks.Closed()
-	splits := n.plane.RegionSplits()
-	all := make([]api.Upstream, 0, len(splits))
-	for _, d := range splits {
-		u := api.Upstream{
-			Name:      d.Upstream,
-			Refused:   d.Refused,
-			Regions:   []api.RegionShare{},
-			Endpoints: []api.Endpoint{},
-		}
-		for _, r := range d.Regions {
-			u.Regions = append(u.Regions, api.RegionShare(r))
-		}
-		service := table.Service(d.Upstream)
-		u.TCP = service != nil && service.Protocol == routetable.TCP
-		if routed[service] {
-			u.Alone = cmp.Or(service.Spec.NoFailoverReason(), links.NoFailoverReason(otherRegions(d), closed))
-		}
-		places[d.Upstream] = len(all)
-		all = append(all, u)
+	return routed
+}
+
+// endpointDetails is what the API adds to the data plane's status of endpoints.
+type endpointDetails struct {
+	verdicts  map[[2]string][]api.Verdict // by upstream and URL
+	checks    addressChecks
+	standby   map[string]dataplane.OnDemandStatus // by upstream
+	addresses map[[3]string][]api.EndpointAddress // by upstream, URL and region
+}
+
+func (n *Node) endpointDetails() endpointDetails {
+	d := endpointDetails{
+		standby:   map[string]dataplane.OnDemandStatus{},
+		addresses: map[[3]string][]api.EndpointAddress{},
 	}
-	standby := map[string]dataplane.OnDemandStatus{}
+	d.verdicts, d.checks = n.verdicts()
 	for _, s := range n.plane.OnDemand() {
-		standby[s.Upstream] = s
+		d.standby[s.Upstream] = s
 	}
-	addresses := map[[3]string][]api.EndpointAddress{}
 	for _, a := range n.plane.HostAddresses() {
 		of := [3]string{a.Upstream, a.Endpoint, a.Region}
-		addresses[of] = append(addresses[of], api.EndpointAddress{IP: a.IP, Healthy: a.Healthy})
+		d.addresses[of] = append(d.addresses[of], api.EndpointAddress{IP: a.IP, Healthy: a.Healthy})
 	}
-	for _, e := range n.plane.Upstreams() {
-		i, known := places[e.Upstream]
-		if !known {
-			continue // the table has changed meanwhile
-		}
-		if s, ok := standby[e.Upstream]; ok && s.State != dataplane.Running {
-			e.State = s.State
-			e.Since = s.Since
-			e.Reason = s.Reason
-		}
-		endpoint := api.Endpoint{
-			URL:           e.Endpoint,
-			Region:        e.Region,
-			Weight:        e.Weight,
-			Backup:        e.Backup,
-			Healthy:       e.State == "closed",
-			State:         e.State,
-			Since:         e.Since,
-			Breaker:       "closed",
-			Reason:        e.Reason,
-			Inflight:      e.Inflight,
-			KeepsSessions: e.KeepsSessions,
-			Verdicts:      verdicts[[2]string{e.Upstream, e.Endpoint}],
-			Addresses:     addresses[[3]string{e.Upstream, e.Endpoint, e.Region}],
-		}
-		endpoint.RuledOutBy, endpoint.Failure = splitReason(e.Reason)
-		if len(endpoint.Addresses) == 0 {
-			endpoint.FailingAddresses = checks.failing(e.Upstream, e.Endpoint)
-		}
-		// Such an endpoint gets requests, but none has succeeded yet.
-		if e.Unreached && endpoint.Healthy {
-			endpoint.Healthy = false
-			endpoint.State = "unhealthy"
-		}
-		if e.State == "open" || e.State == "half_open" {
-			endpoint.Breaker = e.State
-		}
-		all[i].Pending = e.Pending
-		all[i].Endpoints = append(all[i].Endpoints, endpoint)
+	return d
+}
+
+func (d endpointDetails) apiEndpoint(e dataplane.UpstreamStatus) api.Endpoint {
+	if s, ok := d.standby[e.Upstream]; ok && s.State != dataplane.Running {
+		e.State = s.State
+		e.Since = s.Since
+		e.Reason = s.Reason
 	}
-	for _, u := range all {
-		if service := table.Service(u.Name); service != nil && service.IsStrict() {
-			markStandby(u.Endpoints)
-		}
+	endpoint := api.Endpoint{
+		URL:           e.Endpoint,
+		Region:        e.Region,
+		Weight:        e.Weight,
+		Backup:        e.Backup,
+		Healthy:       e.State == "closed",
+		State:         e.State,
+		Since:         e.Since,
+		Breaker:       "closed",
+		Reason:        e.Reason,
+		Inflight:      e.Inflight,
+		KeepsSessions: e.KeepsSessions,
+		Verdicts:      d.verdicts[[2]string{e.Upstream, e.Endpoint}],
+		Addresses:     d.addresses[[3]string{e.Upstream, e.Endpoint, e.Region}],
 	}
-	return all
+	endpoint.RuledOutBy, endpoint.Failure = splitReason(e.Reason)
+	if len(endpoint.Addresses) == 0 {
+		endpoint.FailingAddresses = d.checks.failing(e.Upstream, e.Endpoint)
+	}
+	// Such an endpoint gets requests, but none has succeeded yet.
+	if e.Unreached && endpoint.Healthy {
+		endpoint.Healthy = false
+		endpoint.State = "unhealthy"
+	}
+	if e.State == "open" || e.State == "half_open" {
+		endpoint.Breaker = e.State
+	}
+	return endpoint
 }
 
 // splitReason returns the parts of an endpoint's reason, so that clients of the API need not parse it.
