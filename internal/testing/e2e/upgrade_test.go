@@ -34,6 +34,7 @@ func TestAnUpgradeAndTheWayBackLoseNoRequestAndNoData(t *testing.T) {
 	t.Log("upgrading one node at a time")
 	m.rollOut(bin)
 	t.Log("going back one node at a time")
+	m.validateTableWith(previous)
 	m.rollOut(previous)
 	checkNoneFailed(t, stopLoad())
 
@@ -43,6 +44,7 @@ func TestAnUpgradeAndTheWayBackLoseNoRequestAndNoData(t *testing.T) {
 	m.checkAfterRestart("d")
 	m.storeSamples()
 	t.Log("going back with all nodes at once")
+	m.validateTableWith(previous)
 	m.install(previous, 0, 1, 2)
 	m.checkAfterRestart("e")
 }
@@ -144,9 +146,6 @@ func (m *upgradeMesh) install(release string, indexes ...int) {
 		if code := p.endWithin(time.Minute); code != 0 {
 			m.t.Fatalf("%s exited with %d", p.name, code)
 		}
-		if release != bin {
-			m.prepareDowngrade(filepath.Join(m.dir, p.name))
-		}
 	}
 	m.bin = release
 	for _, i := range indexes {
@@ -181,14 +180,13 @@ func (m *upgradeMesh) checkAfterRestart(newcomer string) {
 	}
 }
 
-// prepareDowngrade takes the steps that the guide lists for a stopped node of this build.
-func (m *upgradeMesh) prepareDowngrade(dataDir string) {
+// validateTableWith takes the guide's first step for going back: the previous release must accept the exported route
+// table. The test uses no new keys or flags, so it has nothing to remove.
+func (m *upgradeMesh) validateTableWith(previous string) {
 	m.t.Helper()
-	if _, err := os.Stat(filepath.Join(dataDir, "certificates")); err != nil {
-		m.t.Fatalf("the test has too few certificates to need cert downgrade: %v", err)
-	}
-	m.bin = bin
-	m.run("meshgw", "cert", "downgrade", "--data-dir", dataDir)
+	table := m.save("exported.yaml", []byte(m.command("routes", "get")))
+	m.bin = previous
+	m.run("meshgw", "routes", "validate", table)
 }
 
 // await waits until a check passes at every node.
