@@ -76,6 +76,7 @@ func (c *comparison) compareRouteFiles(files []routeFile) {
 	writeFile(c.t, services.expand("$FILES"), "zipped.txt.gz", []byte("zipped"))
 	skipped := 0
 	for _, f := range files {
+		delete(f.doc, "owners") // the next file could not prune a controller's objects
 		adapt(services, "", f.doc)
 		before, err := c.meshes[0].observeFile(f.doc)
 		if err != nil {
