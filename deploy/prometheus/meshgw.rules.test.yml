@@ -547,14 +547,19 @@ tests:
               next: "run meshgw status on this node: it shows the reason"
 
   # One node of the first mesh keeps making backups. The second mesh has made one backup, at the start.
+  # The third and the fourth mesh have made none. Prometheus first sees the second and the fourth mesh after 12 hours.
   - interval: 4m
     input_series:
       - {series: 'meshgw_last_backup_timestamp_seconds{instance="a"}', values: '0+240x400'}
       - {series: 'meshgw_last_backup_timestamp_seconds{instance="b"}', values: '0x400'}
-      - {series: 'meshgw_last_backup_timestamp_seconds{instance="c"}', values: '1x400'}
+      - {series: 'meshgw_last_backup_timestamp_seconds{instance="c"}', values: '_x180 1x220'}
+      - {series: 'meshgw_last_backup_timestamp_seconds{instance="d"}', values: '0x400'}
+      - {series: 'meshgw_last_backup_timestamp_seconds{instance="e"}', values: '_x180 0x220'}
       - {series: 'meshgw_routes_info{instance="a", mesh="first"}', values: '1x400'}
       - {series: 'meshgw_routes_info{instance="b", mesh="first"}', values: '1x400'}
-      - {series: 'meshgw_routes_info{instance="c", mesh="second"}', values: '1x400'}
+      - {series: 'meshgw_routes_info{instance="c", mesh="second"}', values: '_x180 1x220'}
+      - {series: 'meshgw_routes_info{instance="d", mesh="third"}', values: '1x400'}
+      - {series: 'meshgw_routes_info{instance="e", mesh="fourth"}', values: '_x180 1x220'}
     alert_rule_test:
       - {eval_time: 24h30m, alertname: MeshgwBackupOld}
       - eval_time: 25h10m
@@ -563,4 +568,8 @@ tests:
           - exp_labels: {severity: warning, mesh: second}
             exp_annotations:
               summary: "No running node of mesh second has made a backup in the last day."
+              next: "run meshgw backup save, and check the timer that should do so"
+          - exp_labels: {severity: warning, mesh: third}
+            exp_annotations:
+              summary: "No running node of mesh third has made a backup in the last day."
               next: "run meshgw backup save, and check the timer that should do so"

@@ -43,12 +43,16 @@ groups:
           summary: "The data of node {{ $labels.instance }} is outdated, empty, incomplete or damaged."
           next: "run meshgw status on this node: it shows the reason"
 
-      # A backup at any node counts for its whole mesh.
+      # A backup at any node counts for its whole mesh. A new mesh has a day to make its first backup.
       - alert: MeshgwBackupOld
         expr: |
           time() - max by (mesh) (
             meshgw_last_backup_timestamp_seconds * on (job, instance) group_left (mesh) meshgw_routes_info
           ) > 86400
+          and on (mesh) (
+            meshgw_routes_info and on (job, instance) meshgw_last_backup_timestamp_seconds > 0
+            or last_over_time(meshgw_routes_info[1h] offset 1d)
+          )
         for: 1h # so that a daily backup may be a little late
         labels: {severity: warning}
         annotations:
