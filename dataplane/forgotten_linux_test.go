@@ -98,15 +98,41 @@ func deleteDuringOutage(t *testing.T, protocol, timeout string) (status int, arr
 	return response.Status, deletions.Load()
 }
 
+const lastBytes = "the last bytes"
+
 //test:long
 func TestTheEndOfATCPUploadArrivesAfterPacketLoss(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the kernel's retransmissions; make test-long runs it")
 	}
 	t.Parallel()
-	const last = "the last bytes"
+	server := endUploadDuringOutage(t, "")
+	if got, err := io.ReadAll(server); string(got) != lastBytes || err != nil {
+		t.Errorf("the server got %q and the error %v, want %q", got, err, lastBytes)
+	}
+}
+
+//test:long
+func TestADelayedWriteDoesNotReachAStrictEndpointThatHasFinishedSending(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the kernel's retransmissions; make test-long runs it")
+	}
+	t.Parallel()
+	server := endUploadDuringOutage(t, startRoleCheck(t, nil).key("/primary"))
+	if err := server.SetReadDeadline(time.Now().Add(3 * time.Second)); err != nil { // time for the next retransmission
+		t.Fatal(err)
+	}
+	if got, err := io.ReadAll(server); len(got) > 0 {
+		t.Errorf("the server got %q and the error %v, want no data", got, err)
+	}
+}
+
+// endUploadDuringOutage lets a client send lastBytes and close, while the packets to a server that has finished sending
+// are lost. It returns the server's connection once the network has recovered.
+func endUploadDuringOutage(t *testing.T, upstreamKeys string) net.Conn {
+	t.Helper()
 	addr, accept := acceptingEndpoint(t)
-	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, tcpURL(addr), "", "")).listenTCP(t, nil)
+	g := startGateway(t, dataplane.Config{}, oneTCPRoute(t, tcpURL(addr), upstreamKeys, "")).listenTCP(t, nil)
 	client := g.dial(t)
 	server := accept()
 	if err := server.(*net.TCPConn).CloseWrite(); err != nil {
@@ -117,13 +143,10 @@ func TestTheEndOfATCPUploadArrivesAfterPacketLoss(t *testing.T) {
 	}
 
 	dropPackets(t, server, true)
-	client.send(last)
+	client.send(lastBytes)
 	time.Sleep(time.Second) // the gateway's kernel begins to send the bytes again
 	client.Close()
 	g.awaitLog(t, `"status":200`)
 	dropPackets(t, server, false)
-
-	if got, err := io.ReadAll(server); string(got) != last || err != nil {
-		t.Errorf("the server got %q and the error %v, want %q", got, err, last)
-	}
+	return server
 }

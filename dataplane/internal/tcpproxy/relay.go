@@ -50,6 +50,7 @@ type Config struct {
 	Memory *budget.Account
 
 	// IsStrict says that no unsent data may stay in the kernel after an abort, where Abort could no longer drop it.
+	// After a regular end, that applies to the data that the kernel is sending to the endpoint again.
 	IsStrict bool
 
 	// IsFenced says that the client is a gateway which resets the connection if it loses this node, and that none of
@@ -248,6 +249,8 @@ func (r *Relay) end() {
 		pollUntil(r.isDelivered, lastWords)
 		r.cfg.Memory.Add(-stackCost)
 		r.finishAbort()
+	} else if r.cfg.IsStrict {
+		socket.DropUnsent(socket.Raw(socket.Unwrap(r.cfg.Endpoint.Conn)))
 	}
 	result.In = r.up.bytes.Load()
 	result.Out = r.down.bytes.Load()
