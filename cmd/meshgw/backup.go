@@ -79,8 +79,10 @@ backup is cut off or damaged. Use - for standard input.`,
 			return err
 		}
 		return show(cmd.OutOrStdout(), output.value, b.Header, func(w io.Writer, h backup.Header) error {
-			defer printf(cmd.ErrOrStderr(),
-				"Only the checksum was verified. 'meshgw backup restore' also checks that a node can load the backup.\n")
+			defer printf(
+				cmd.ErrOrStderr(),
+				"Only the checksum was verified. 'meshgw backup restore' also checks that a node can load the backup.\n",
+			)
 			return printBackup(w, h)
 		})
 	}
