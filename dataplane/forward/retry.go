@@ -113,9 +113,6 @@ func (fw *Forwarder) retry(x *exchange.Exchange, f *attemptError) *endpoint.Endp
 		return nil
 	}
 	time.Sleep(pause)
-	if f.outcome == failover.Stalled && movesToOtherRegion(x, e) {
-		fw.awaitTurn(x)
-	}
 	return e
 }
 

@@ -79,35 +79,6 @@ func (fw *Forwarder) admitIn(x *exchange.Exchange, r *live.PlannedRegion, now ti
 	return admission{endpoint: e, slot: slot}
 }
 
-// movesToOtherRegion reports whether a retry at e leaves the region of the last attempt, and has to pass a gate.
-func movesToOtherRegion(x *exchange.Exchange, e *endpoint.Endpoint) bool {
-	plan := x.Target.Upstream.RegionPlan.Load()
-	to := plan.RegionOf(e)
-	return x.Forwarded == nil && to != nil && to.Gate.GetsMoved && to != plan.RegionOf(x.Attempt.Endpoint)
-}
-
-// longestTurn bounds the wait for a turn, because a long poll may have waited for hours before its endpoint hung.
-const longestTurn = 10 * time.Second
-
-// awaitTurn delays the retry of a request whose endpoint hangs. All such requests need a retry at the same moment, and
-// an open limit would admit them before it has a result. They therefore leave at twice the rate at which they arrived.
-// The newest request goes first, because its client is the most likely to be still waiting.
-func (fw *Forwarder) awaitTurn(x *exchange.Exchange) {
-	wait := min(x.Attempt.Duration/2, longestTurn)
-	if x.Attempt.Timeout > 0 {
-		wait = min(wait, (x.Attempt.Timeout-time.Since(x.Start))/2)
-	}
-	if !x.GRPCDeadline.IsZero() {
-		wait = min(wait, time.Until(x.GRPCDeadline)/2)
-	}
-	x.Disconnect.Start(fw.Pauses.Now())
-	defer x.Disconnect.Stop()
-	select {
-	case <-time.After(wait):
-	case <-x.Disconnect.Done:
-	}
-}
-
 // takeSlot takes a slot of a region's limit, or counts the refusal.
 func (fw *Forwarder) takeSlot(
 	x *exchange.Exchange, r *live.PlannedRegion, rank spill.Rank, now time.Time,

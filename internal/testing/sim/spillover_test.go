@@ -34,7 +34,6 @@ type spillScenario struct {
 	nodes     int       // in each region
 	roundTrip time.Duration
 
-	isPatient    bool          // the clients of eu never seem to give up, as behind a load balancer that hides it
 	isRandom     bool          // requests arrive at random, instead of at even intervals
 	checksQueue  bool          // health checks wait in the same queue as requests
 	receiverLag  time.Duration // by how much the other regions are slower than eu
@@ -67,30 +66,6 @@ func TestMovedRequestsOverloadNoRegion(t *testing.T) {
 			name := fmt.Sprintf("%s/capacity %v, %d regions, direct %t", cause.name, s.capacity, len(s.rates), s.isDirect)
 			t.Run(name, func(t *testing.T) { s.play(t, 1) })
 		}
-	}
-}
-
-// The requests that wait at a frozen endpoint all need a retry when its health check fails.
-func TestRetriesAfterAFreezeOverloadNoRegion(t *testing.T) {
-	skipIfShort(t)
-	freeze := spillCause{
-		name:    "freeze",
-		edit:    func(u *routetable.Upstream) { u.HealthCheck.Timeout = routetable.Duration(2 * time.Second) },
-		strike:  func(r *spillRun) { r.set(regionEU, serverHung) },
-		repair:  func(r *spillRun) { r.set(regionEU, serverHealthy) },
-		noticed: 10 * time.Second,
-		returns: 90 * time.Second,
-	}
-	for _, capacity := range []float64{1.4, ample} {
-		s := spillScenario{
-			cause:     freeze,
-			rates:     []float64{20, 20, 20},
-			capacity:  capacity,
-			nodes:     2,
-			roundTrip: 80 * time.Millisecond,
-			isPatient: true,
-		}
-		t.Run(fmt.Sprintf("capacity %v", capacity), func(t *testing.T) { s.play(t, 1) })
 	}
 }
 
@@ -232,11 +207,7 @@ func (r *spillRun) sendRequests(seed uint64) {
 		}
 		nodes := r.machinesIn(region)
 		random := generator(seed, r.shape.regions[region])
-		timeout := patience
-		if r.spec.isPatient && region == r.sender() {
-			timeout = time.Minute
-		}
-		r.clients.Go(func() { r.sendTo(nodes, rate, timeout, random) })
+		r.clients.Go(func() { r.sendTo(nodes, rate, random) })
 	}
 	time.Sleep(spillFrom)
 	r.spec.cause.strike(r)
@@ -245,9 +216,9 @@ func (r *spillRun) sendRequests(seed uint64) {
 	r.clients.Wait()
 }
 
-func (r *spillRun) sendTo(nodes []*machine, rate float64, timeout time.Duration, random *rand.Rand) {
+func (r *spillRun) sendTo(nodes []*machine, rate float64, random *rand.Rand) {
 	for time.Since(r.began) < r.endsAt() {
-		r.ask(request{node: nodes[random.IntN(len(nodes))].index, path: "/shop", timeout: timeout})
+		r.ask(request{node: nodes[random.IntN(len(nodes))].index, path: "/shop", timeout: patience})
 		pause := float64(time.Second) / rate
 		if r.spec.isRandom {
 			pause *= random.ExpFloat64()
