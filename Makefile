@@ -391,7 +391,7 @@ bench-gossip: ## meshes of 10 to 200 nodes: join, spread of news, cost of an idl
 	go test -run '^$$' -bench Mesh -benchtime 1x -timeout 30m ./gossip
 
 .PHONY: bench-tenants
-bench-tenants: build-gateway ## three real nodes with 1,000 and with 100,000 stored tenants (Linux; 15 minutes)
+bench-tenants: build-gateway ## three real nodes with 1,000 and with 100,000 stored tenants (Linux; 10 minutes)
 	go test -run '^$$' -bench Platform -benchtime 1x -timeout 30m ./node/internal/tenants -program "$(CURDIR)/bin/meshgw" -tenants 100000 $(BENCH)
 
 .PHONY: benchstat
