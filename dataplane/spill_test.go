@@ -21,15 +21,18 @@ import (
 type smallService struct {
 	addr        string
 	failsChecks atomic.Bool
+	requests    atomic.Int64 // all except health checks
 
-	mu     sync.Mutex // guards freeAt
-	freeAt time.Time
+	mu      sync.Mutex // guards the rest
+	freeAt  time.Time
+	longest time.Duration
 }
 
 func (n *virtualNet) startSmallService(name string) *smallService {
 	s := &smallService{}
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/healthz" {
+			s.requests.Add(1)
 			time.Sleep(s.enqueue())
 		} else if s.failsChecks.Load() {
 			w.WriteHeader(http.StatusNotFound)
@@ -48,7 +51,15 @@ func (s *smallService) enqueue() time.Duration {
 	defer s.mu.Unlock()
 	took := max(0, time.Until(s.freeAt)) + time.Second/20
 	s.freeAt = time.Now().Add(took)
+	s.longest = max(s.longest, took)
 	return took
+}
+
+// longestWait returns the longest time that a request has spent at the service.
+func (s *smallService) longestWait() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.longest
 }
 
 // answers counts what the clients of a flood have got.

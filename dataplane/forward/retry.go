@@ -17,6 +17,9 @@ func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *attemptError) (next ad
 		return admission{}, false
 	}
 	e := fw.nextEndpoint(x, f)
+	if e != nil && f.wasStuck() {
+		e = fw.awaitTurn(x, f, e)
+	}
 	if e == nil {
 		return admission{}, false
 	}

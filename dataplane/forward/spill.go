@@ -21,12 +21,9 @@ type admission struct {
 // admit is the gate for moved requests, whatever has chosen e. It admits the attempt at e, at an endpoint of another
 // region if the region of e is full, or not at all. The caller must call release after the attempt.
 func (fw *Forwarder) admit(x *exchange.Exchange, e *endpoint.Endpoint, now time.Time) admission {
-	if x.Forwarded != nil {
-		return admission{endpoint: e} // the request has passed the gate of the client's node
-	}
 	plan := x.Target.Upstream.RegionPlan.Load()
-	chosen := plan.RegionOf(e)
-	if chosen == nil || !chosen.Gate.GetsMoved || plan.IsSentAbroad(x.Regions, chosen) {
+	chosen := gatedRegion(x, plan, e)
+	if chosen == nil {
 		return admission{endpoint: e}
 	}
 	rank := rankOf(x, e)
@@ -39,6 +36,18 @@ func (fw *Forwarder) admit(x *exchange.Exchange, e *endpoint.Endpoint, now time.
 		return admission{}
 	}
 	return fw.divert(x, plan, chosen, now)
+}
+
+// gatedRegion returns the region of e if an attempt there counts as moved, and nil otherwise.
+func gatedRegion(x *exchange.Exchange, plan *live.RegionPlan, e *endpoint.Endpoint) *live.PlannedRegion {
+	if x.Forwarded != nil {
+		return nil // the request has passed the gate of the client's node
+	}
+	r := plan.RegionOf(e)
+	if r == nil || !r.Gate.GetsMoved || plan.IsSentAbroad(x.Regions, r) {
+		return nil
+	}
+	return r
 }
 
 // divert admits a request that the region full has refused in the first other region that has a free slot. A region that

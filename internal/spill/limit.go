@@ -108,9 +108,21 @@ func (l *Limit) IsFull(now time.Time) bool {
 	return now.Sub(l.control.refusedAt) < fullFor
 }
 
+// isNearlyIdle reports whether the limit is open, and only a few requests hold a slot.
+func (l *Limit) isNearlyIdle(now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.holders.expire(now)
+	return l.isOpen(now) && l.holders.count < fewRequests
+}
+
 // IsOpen reports whether the limit admits every request.
 func (l *Limit) IsOpen(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.isOpen(now)
+}
+
+func (l *Limit) isOpen(now time.Time) bool {
 	return l.control.isOpen() || now.Sub(l.offeredAt) > forgetAfter
 }

@@ -19,6 +19,7 @@ type spillCause struct {
 
 	usesSet    bool // the endpoints are in an endpoint set
 	losesNodes bool // eu has no nodes during the fault, so the clients are those of ap
+	isPatient  bool // the clients of eu never seem to give up, as behind a load balancer that hides it
 }
 
 func spillCauses() []spillCause {
@@ -26,6 +27,11 @@ func spillCauses() []spillCause {
 	noCheck := func(u *routetable.Upstream) { u.HealthCheck = nil }
 	shortTimeout := func(u *routetable.Upstream) {
 		u.Timeouts = &routetable.Timeouts{Response: new(routetable.Duration(10 * s))}
+	}
+	slowCheck := func(u *routetable.Upstream) { u.HealthCheck.Timeout = routetable.Duration(2 * s) }
+	fewConnections := func(u *routetable.Upstream) {
+		slowCheck(u)
+		u.MaxConnections = 20
 	}
 	become := func(state serverState) func(*spillRun) {
 		return func(r *spillRun) { r.set(regionEU, state) }
@@ -41,6 +47,8 @@ func spillCauses() []spillCause {
 		{name: "nodes", losesNodes: true, strike: (*spillRun).loseEU, repair: (*spillRun).restoreEU, noticed: 10 * s, returns: 120 * s},
 		{name: "emptied set", usesSet: true, strike: (*spillRun).removeSet, repair: (*spillRun).restoreSet, noticed: 5 * s, returns: 70 * s},
 		{name: "new nodes", usesSet: true, strike: (*spillRun).replaceNodes, repair: (*spillRun).restoreSet, noticed: 10 * s, returns: 70 * s},
+		{name: "freeze", isPatient: true, edit: slowCheck, strike: become(serverHung), repair: heal, noticed: 15 * s, returns: 90 * s},
+		{name: "frozen queue", isPatient: true, edit: fewConnections, strike: become(serverHung), repair: heal, noticed: 15 * s, returns: 90 * s},
 	}
 }
 

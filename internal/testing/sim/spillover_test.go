@@ -207,7 +207,11 @@ func (r *spillRun) sendRequests(seed uint64) {
 		}
 		nodes := r.machinesIn(region)
 		random := generator(seed, r.shape.regions[region])
-		r.clients.Go(func() { r.sendTo(nodes, rate, random) })
+		timeout := patience
+		if r.spec.cause.isPatient && region == r.sender() {
+			timeout = time.Minute
+		}
+		r.clients.Go(func() { r.sendTo(nodes, rate, timeout, random) })
 	}
 	time.Sleep(spillFrom)
 	r.spec.cause.strike(r)
@@ -216,9 +220,9 @@ func (r *spillRun) sendRequests(seed uint64) {
 	r.clients.Wait()
 }
 
-func (r *spillRun) sendTo(nodes []*machine, rate float64, random *rand.Rand) {
+func (r *spillRun) sendTo(nodes []*machine, rate float64, timeout time.Duration, random *rand.Rand) {
 	for time.Since(r.began) < r.endsAt() {
-		r.ask(request{node: nodes[random.IntN(len(nodes))].index, path: "/shop", timeout: patience})
+		r.ask(request{node: nodes[random.IntN(len(nodes))].index, path: "/shop", timeout: timeout})
 		pause := float64(time.Second) / rate
 		if r.spec.isRandom {
 			pause *= random.ExpFloat64()
