@@ -162,7 +162,8 @@ func conditions() map[string]verb {
 			least: 4,
 			usage: "load NAME FIGURE OP N",
 			about: "sent, failed, failed%, rejected (with 429), dropped (other failures than those of endpoints), " +
-				"worst-minute% (failed), p50, p99, slowest, failure-p90, by:ENDPOINT, answer:STATUS, since the last count",
+				"worst-minute% (failed), p50, p99, slowest, failure-p90, failure-p99, by:ENDPOINT, answer:STATUS, " +
+				"error:CODE, since the last count",
 			do: (*scenarioRun).loadIs,
 		},
 	}
@@ -456,7 +457,7 @@ func (w *scenarioRun) loadIs(words []string) error {
 		return err
 	}
 	w.measured("%.4g, of %v", got, c)
-	isLatency := slices.Contains([]string{"p50", "p99", "slowest", "failure-p90"}, words[1])
+	isLatency := slices.Contains([]string{"p50", "p99", "slowest", "failure-p90", "failure-p99"}, words[1])
 	if isLatency && words[2] == "<=" {
 		got /= float64(max(1, w.script.slack))
 	}

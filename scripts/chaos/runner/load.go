@@ -228,6 +228,8 @@ func (c counts) figure(name string) (float64, error) {
 		return c.worstMinute()
 	case "failure-p90":
 		return c.failureQuantile(0.9).Seconds(), nil
+	case "failure-p99":
+		return c.failureQuantile(0.99).Seconds(), nil
 	case "dropped":
 		return float64(c.dropped), nil
 	case "rejected":
@@ -245,6 +247,9 @@ func (c counts) figure(name string) (float64, error) {
 	if status, ok := strings.CutPrefix(name, "answer:"); ok {
 		return float64(c.withStatus(status)), nil
 	}
+	if code, ok := strings.CutPrefix(name, "error:"); ok {
+		return float64(c.withError(code)), nil
+	}
 	return 0, fmt.Errorf("no figure %q", name)
 }
 
@@ -252,6 +257,16 @@ func (c counts) figure(name string) (float64, error) {
 func (c counts) withStatus(status string) (sum int) {
 	for answer, count := range c.answers {
 		if got, _, _ := strings.Cut(answer, " "); got == status {
+			sum += count
+		}
+	}
+	return sum
+}
+
+// withError returns the number of responses with one of the gateway's error codes.
+func (c counts) withError(code string) (sum int) {
+	for answer, count := range c.answers {
+		if _, got, _ := strings.Cut(answer, " "); got == code {
 			sum += count
 		}
 	}
