@@ -157,8 +157,8 @@ func (l Loads) on(upstream string) (Load, bool) {
 }
 
 // WorthSending reports whether loads differ enough from those last sent. Demand and
-// headroom must have changed by 20 requests/s and by a fifth, so that an idle mesh
-// stays quiet. Traffic between regions is always sent, since the sending region
+// headroom must have changed by a fifth and by a margin, so that an idle mesh stays
+// quiet. Traffic between regions is always sent, since the sending region
 // regulates itself by it. So is every change of the level or the backlog.
 func WorthSending(told, now []Load) bool {
 	return !slices.EqualFunc(told, now, func(a, b Load) bool {
@@ -166,14 +166,18 @@ func WorthSending(told, now []Load) bool {
 			a.Level == b.Level &&
 			a.Questioned == b.Questioned &&
 			a.Backlog == b.Backlog &&
-			similarRate(a.Demand, b.Demand) &&
-			similarRate(a.Headroom, b.Headroom) &&
+			similarRate(a.Demand, b.Demand, minMeasuredRate) &&
+			similarRate(a.Headroom, b.Headroom, headroomMargin) &&
 			sameOrIdle(a.Foreign, b.Foreign) &&
 			sameOrIdle(a.Wanted, b.Wanted)
 	})
 }
 
-func similarRate(a, b float64) bool { return math.Abs(a-b) <= minMeasuredRate+0.2*max(a, b) }
+// headroomMargin is small, because other regions send as many requests as the headroom allows. A small service would
+// otherwise get no requests after it has recovered, or too many after it has become full.
+const headroomMargin = 1
+
+func similarRate(a, b, margin float64) bool { return math.Abs(a-b) <= margin+0.2*max(a, b) }
 
 // sameOrIdle treats values below 1 as equal, since averages take long to reach 0.
 func sameOrIdle(a, b float64) bool { return a == b || max(a, b) < 1 }

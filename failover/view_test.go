@@ -161,6 +161,14 @@ func TestWhatHasMovedIsToldAgain(t *testing.T) {
 	}
 }
 
+func TestASmallServiceTellsWhenItBecomesFullAndWhenItRecovers(t *testing.T) {
+	full := []failover.Load{{Upstream: "u", Demand: 20}}
+	free := []failover.Load{{Upstream: "u", Demand: 20, Headroom: 8}}
+	if !failover.WorthSending(free, full) || !failover.WorthSending(full, free) {
+		t.Error("a change of the headroom between 0 and 8 requests/s is not sent in both directions")
+	}
+}
+
 func TestViewTellsTheAddressesOfANameApart(t *testing.T) {
 	told := func(id string, verdicts ...failover.Verdict) failover.Peer {
 		p := peer(id, "eu", failover.Verdict{}, failover.Load{})

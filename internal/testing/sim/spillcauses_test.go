@@ -20,6 +20,7 @@ type spillCause struct {
 	usesSet    bool // the endpoints are in an endpoint set
 	losesNodes bool // eu has no nodes during the fault, so the clients are those of ap
 	isPatient  bool // the clients of eu never seem to give up, as behind a load balancer that hides it
+	hasQueue   bool // max_connections is low, so requests wait at the nodes
 }
 
 func spillCauses() []spillCause {
@@ -29,10 +30,6 @@ func spillCauses() []spillCause {
 		u.Timeouts = &routetable.Timeouts{Response: new(routetable.Duration(10 * s))}
 	}
 	slowCheck := func(u *routetable.Upstream) { u.HealthCheck.Timeout = routetable.Duration(2 * s) }
-	fewConnections := func(u *routetable.Upstream) {
-		slowCheck(u)
-		u.MaxConnections = 20
-	}
 	become := func(state serverState) func(*spillRun) {
 		return func(r *spillRun) { r.set(regionEU, state) }
 	}
@@ -48,7 +45,10 @@ func spillCauses() []spillCause {
 		{name: "emptied set", usesSet: true, strike: (*spillRun).removeSet, repair: (*spillRun).restoreSet, noticed: 5 * s, returns: 70 * s},
 		{name: "new nodes", usesSet: true, strike: (*spillRun).replaceNodes, repair: (*spillRun).restoreSet, noticed: 10 * s, returns: 70 * s},
 		{name: "freeze", isPatient: true, edit: slowCheck, strike: become(serverHung), repair: heal, noticed: 15 * s, returns: 90 * s},
-		{name: "frozen queue", isPatient: true, edit: fewConnections, strike: become(serverHung), repair: heal, noticed: 15 * s, returns: 90 * s},
+		{
+			name: "frozen queue", isPatient: true, hasQueue: true, edit: slowCheck, strike: become(serverHung), repair: heal,
+			noticed: 15 * s, returns: 90 * s,
+		},
 	}
 }
 

@@ -105,6 +105,15 @@ func drawSpill(seed uint64) spillScenario {
 	return s
 }
 
+// fewConnections returns a low max_connections that still lets the servers work at their capacity.
+func (s spillScenario) fewConnections() int {
+	held := s.receiverLag
+	if s.isDirect {
+		held += s.roundTrip
+	}
+	return 3 + int(s.capacity*slices.Max(s.rates)*held.Seconds())
+}
+
 func (s spillScenario) shape() *shape {
 	all := &shape{regions: []string{"ap", "eu", "us", "sa"}[:len(s.rates)+1], profile: "wan", largeMesh: 64}
 	for region := range all.regions {
@@ -157,6 +166,9 @@ func (r *spillRun) addUpstream() {
 	u := r.addService(&objects, shop)
 	if r.spec.cause.edit != nil {
 		r.spec.cause.edit(u)
+	}
+	if r.spec.cause.hasQueue {
+		u.MaxConnections = r.spec.fewConnections()
 	}
 	if r.spec.cause.usesSet {
 		u.Endpoints = []routetable.Endpoint{{URL: "set+http://shop"}}
