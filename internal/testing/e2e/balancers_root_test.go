@@ -43,6 +43,7 @@ listen site
 `
 	haproxyHeaders = `  mode http
   option forwardfor
+  option abortonclose
   http-request set-header X-Forwarded-Proto https
 `
 	nginxInFront = `daemon off; master_process off; pid nginx.pid; events {}
