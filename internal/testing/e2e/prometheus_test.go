@@ -170,7 +170,7 @@ func TestPrometheusAlertsAndDashboardAreOfARealMesh(t *testing.T) {
 		t.Fatal(err)
 	}
 	cert, key := w.certificateFrom("127.0.0.1", time.Now().AddDate(0, 0, -90)) // about to expire
-	const anyCPU = "0.0001" // the node rejects a few requests, however fast the machine is
+	const anyCPU = "0.0001"                                                    // the node rejects a few requests, however fast the machine is
 	a := w.start("eu-1", append(w.secured("eu-1"), "--region", "eu", "--routes", file, "--shed-cpu", anyCPU, "--otlp", "http://127.0.0.1:1", "--trace-ratio", "1",
 		"--https", "127.0.0.1:0", "--tls-cert", cert, "--tls-key", key)...)
 	calm := func(name, region string) *process { // however busy the machine is
