@@ -59,6 +59,10 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 		markIfAbandoned(x)
 		x.Attempt.Seen = x.Attempt.Seen || f.sent
 		f.result = failureResult(x, f, fw.Endpoints.AdjustForPause(kind, begun), begun)
+		if f.regionStalled {
+			excludeRegion(x)
+			kind = failover.Canceled // the gateway is not at fault
+		}
 		fw.endFailed(x, kind, begun, now, answered)
 		fw.excusePauses(x)
 		return f

@@ -21,14 +21,15 @@ import (
 // attemptError is why an attempt got no response, or got a response that may be worth a retry.
 type attemptError struct {
 	problem.Error
-	retryReason routetable.RetryOn // 0 = never retried
-	sent        bool               // the endpoint may have received part of the request
-	outcome     failover.Kind      // the attempt's outcome, if sent is set
-	unprocessed bool               // the endpoint has not begun to process the request
-	crowdedOut  bool               // the request is unprocessed because others have used up the connection
-	dismissed   bool               // the endpoint became unhealthy while the request waited for a slot
-	overloaded  bool               // a remote gateway had no capacity for the request
-	exhausted   string             // what this node ran out of: "ports" or "descriptors"; empty = nothing
+	retryReason   routetable.RetryOn // 0 = never retried
+	sent          bool               // the endpoint may have received part of the request
+	outcome       failover.Kind      // the attempt's outcome, if sent is set
+	unprocessed   bool               // the endpoint has not begun to process the request
+	crowdedOut    bool               // the request is unprocessed because others have used up the connection
+	dismissed     bool               // the endpoint became unhealthy while the request waited for a slot
+	regionStalled bool               // no endpoint behind the remote gateway passes its health check
+	overloaded    bool               // a remote gateway had no capacity for the request
+	exhausted     string             // what this node ran out of: "ports" or "descriptors"; empty = nothing
 	// unreachableRegion names a region whose gateway cannot reach the endpoints, so that no other gateway there is
 	// tried. It is empty otherwise.
 	unreachableRegion string
@@ -238,6 +239,8 @@ func (fw *Forwarder) responseAttemptError(x *exchange.Exchange, err error) (*att
 		failed.unprocessed = true
 		outcome = exchange.IncompleteOutcome(err)
 		failed.crowdedOut = isCrowdedOut(err)
+	case endpointStalled:
+		failed.regionStalled = errors.Is(err, errRegionStalled)
 	case closedEarly:
 		outcome = exchange.IncompleteOutcome(err)
 	case invalidResponse:

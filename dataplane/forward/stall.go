@@ -18,8 +18,9 @@ const (
 )
 
 var (
-	errStalled   = fmt.Errorf("the endpoint has become unhealthy: %w", os.ErrDeadlineExceeded)
-	errForgotten = fmt.Errorf("the network has forgotten the connection: %w", syscall.EPIPE)
+	errStalled       = fmt.Errorf("the endpoint has become unhealthy: %w", os.ErrDeadlineExceeded)
+	errRegionStalled = fmt.Errorf("no endpoint behind the gateway is healthy: %w", errStalled)
+	errForgotten     = fmt.Errorf("the network has forgotten the connection: %w", syscall.EPIPE)
 )
 
 // awaitHead reads the next response head, which may take until timeout after begun. It stops waiting if the endpoint
@@ -50,8 +51,8 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 		if hasTimedOut || x.IsPastGRPCDeadline(time.Now()) {
 			return err
 		}
-		if x.Attempt.Endpoint.State.HangsSince(begun) && mayRetryStall(x) && hasAlternative(x) {
-			return errStalled
+		if stall := stallOf(x, begun); stall != nil && mayRetryStall(x) && hasAlternative(x) {
+			return stall
 		}
 		now := time.Now()
 		if isOverdueAtLostGateway(x, now.Sub(begun)) {
@@ -67,6 +68,25 @@ func (fw *Forwarder) awaitHead(x *exchange.Exchange, c upstreamExchange, begun t
 		}
 		from = now
 	}
+}
+
+// stallOf returns why the attempt that began at begun is unlikely to get a response, or nil if there is no such reason.
+// A gateway retries only within its region, so the sending node has to move the requests of an unhealthy region.
+func stallOf(x *exchange.Exchange, begun time.Time) error {
+	e := x.Attempt.Endpoint
+	switch {
+	case e.State.HangsSince(begun):
+		return errStalled
+	case x.Target.Upstream.RegionPlan.Load().FailsChecksBehind(e):
+		return errRegionStalled
+	}
+	return nil
+}
+
+// excludeRegion keeps further attempts away from all gateways in the region of the current gateway.
+func excludeRegion(x *exchange.Exchange) {
+	plan := x.Target.Upstream.RegionPlan.Load()
+	x.Scratch.Tried = plan.AppendGatewaysBeside(x.Scratch.Tried, x.Attempt.Endpoint)
 }
 
 // isOverdueAtLostGateway reports whether timeouts.response has passed, and the gateway that should enforce it cannot be

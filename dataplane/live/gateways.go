@@ -41,6 +41,7 @@ type regionGateways struct {
 	healthOf          *Upstream // the upstream that health is about
 	evaluation        endpoint.Evaluation
 	health, unchecked float64 // see failover.Region
+	failsChecks       bool    // the region's nodes report that no endpoint passes its health check
 
 	// isEstablished is set once an endpoint has passed a health check, or no first verdict is expected any more.
 	isEstablished bool
@@ -124,6 +125,7 @@ func (g *regionGateways) updateHealth(now time.Time, u *Upstream, mesh *Mesh) {
 	}
 	weights := map[int][]int{} // by priority level
 	decisions := map[int][]failover.Decision{}
+	var undrained []failover.Decision // a drained endpoint is not checked
 	for _, e := range u.Endpoints {
 		if !hasAddressIn(e, g.region) {
 			continue
@@ -134,9 +136,14 @@ func (g *regionGateways) updateHealth(now time.Time, u *Upstream, mesh *Mesh) {
 		}
 		level := priorityLevel(&e.Address)
 		weights[level] = append(weights[level], e.Address.Weight)
-		decisions[level] = append(decisions[level], reports.Decide(true))
+		decision := reports.Decide(true)
+		decisions[level] = append(decisions[level], decision)
+		if !e.Address.IsDrained() {
+			undrained = append(undrained, decision)
+		}
 	}
 	g.healthOf = u
+	g.failsChecks = allFailChecks(undrained)
 	g.health = 0
 	g.unchecked = 0
 	for level := range weights { // the healthiest level counts, as it does for the region's own nodes
@@ -144,6 +151,12 @@ func (g *regionGateways) updateHealth(now time.Time, u *Upstream, mesh *Mesh) {
 		g.health = max(g.health, health)
 		g.unchecked = max(g.unchecked, unchecked)
 	}
+}
+
+// allFailChecks reports whether there are endpoints, and health checks have ruled out all of them.
+func allFailChecks(decisions []failover.Decision) bool {
+	passes := func(d failover.Decision) bool { return !d.Checks }
+	return len(decisions) > 0 && !slices.ContainsFunc(decisions, passes)
 }
 
 // hasAddressIn reports whether e belongs to a region, and is more than the placeholder of an empty endpoint set.

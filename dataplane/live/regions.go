@@ -96,6 +96,7 @@ type PlannedRegion struct {
 	results        *regionResults     // nil if the results of requests move no traffic
 	ownJudgement   failover.Judgement // by this node's requests alone
 	isReportedDown bool               // its nodes use none of its endpoints, which seem healthy from here
+	failsChecks    bool               // it is reached through gateways, and no endpoint passes its health check
 	awaitsCheck    bool               // its nodes have not reported a passed health check yet
 	isDrained      bool               // by an operator
 	shouldServe    bool               // it has endpoints, or has lost those of an endpoint set
@@ -226,6 +227,7 @@ func (p *Planner) updateRegion(
 		planned.endpointOf = g.endpointOf
 		planned.FreeCapacity = g.freeCapacity
 		planned.awaitsCheck = g.health > 0 && !g.isEstablished
+		planned.failsChecks = g.failsChecks && g.access != failover.NoAccess // without access, g is not updated
 		state.Access = g.access
 		state.Room = g.freeCapacity
 		state.Health = g.health
@@ -401,6 +403,26 @@ func (p *RegionPlan) PickLastResort(now time.Time, key uint64, tried []*failover
 		}
 	}
 	return nil
+}
+
+// FailsChecksBehind reports whether e is a gateway to a region in which no endpoint passes its health check.
+func (p *RegionPlan) FailsChecksBehind(e *endpoint.Endpoint) bool {
+	r := p.RegionOf(e)
+	return e.Gateway != "" && r != nil && r.failsChecks
+}
+
+// AppendGatewaysBeside appends the other gateways in the region of the gateway e to all.
+func (p *RegionPlan) AppendGatewaysBeside(all []*failover.Endpoint, e *endpoint.Endpoint) []*failover.Endpoint {
+	r := p.RegionOf(e)
+	if r == nil {
+		return all
+	}
+	for state, other := range r.endpointOf {
+		if other.Gateway != "" && other != e {
+			all = append(all, state)
+		}
+	}
+	return all
 }
 
 // HasAvailableOutside reports whether a region except the given one is available.
