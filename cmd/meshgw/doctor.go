@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -11,6 +13,9 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/cli"
 )
+
+// doctorTimeout ends the wait for a frozen node. A working node waits only a few seconds for the other nodes.
+const doctorTimeout = 30 * time.Second
 
 func doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -36,7 +41,10 @@ rejected the request.`,
 	output := addOutputFlag(cmd, "text", "json")
 	showsAll := cmd.Flags().Bool("all", false, "print all findings of each incident, instead of the first three")
 	return withClient(cmd, func(client *api.Client, _ []string) error {
-		d, err := client.Doctor(cmd.Context())
+		noResponse := fmt.Errorf("no response within %v", doctorTimeout)
+		ctx, cancel := context.WithTimeoutCause(cmd.Context(), doctorTimeout, noResponse)
+		defer cancel()
+		d, err := client.Doctor(ctx)
 		if err != nil {
 			return diagnosisFailed{err}
 		}
