@@ -10,6 +10,10 @@ const (
 	cutFactor    = 0.7
 	growthFactor = 1.1
 
+	// firstCutFactor deepens the first cut for a queue. That queue has grown unchecked, and has to drain before the
+	// region's health checks time out in it.
+	firstCutFactor = 0.5
+
 	// After calmAfter without a bad round, the capacity has probably changed, and the slots grow faster.
 	calmAfter        = 10 * time.Second
 	calmGrowthFactor = 2
@@ -98,7 +102,11 @@ func (c *control) count(now time.Time, r Result) {
 		c.round = round{} // earlier results would hide a new queue for one more round
 	}
 	c.round.hasLate = c.round.hasLate || isLate
-	c.round.add(now, r, c.baseline.allowedWait(r))
+	allowed := c.baseline.allowedWait(r)
+	if c.isOpen() {
+		allowed -= c.baseline.delay // it may be the queue of other nodes, which the first cut must not keep
+	}
+	c.round.add(now, r, allowed)
 	if c.recent.results > max(recentResults, 2*c.round.results) {
 		c.recent = c.recent.halved()
 	}
@@ -138,8 +146,12 @@ func (c *control) answerQueue(now time.Time) {
 		c.undoTrial(now)
 		return
 	}
+	wasOpen := c.isOpen()
 	c.hasQueued = true
 	c.cut(now)
+	if wasOpen {
+		c.slots *= firstCutFactor
+	}
 }
 
 // isShedding reports whether cuts have recently ended the region's failures, so that they are a sign of overload.

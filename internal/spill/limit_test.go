@@ -69,6 +69,19 @@ func TestARegionKeepsItsOwnClientsAndUsesItsSpareCapacity(t *testing.T) {
 	}
 }
 
+// Health checks often wait in the same queue. If three of them time out, the region's own clients move too.
+func TestTheFirstQueueDrainsBeforeTheRegionFailsItsHealthCheck(t *testing.T) {
+	t.Parallel()
+	const period = 10 * time.Second
+	m := model{own: 100, moved: 200, capacity: 140, roundTrip: 180 * time.Millisecond}
+	timesOut := func(r record) bool { return r.waited > time.Second }
+	for seed := range uint64(30) {
+		if late := m.run(seed, period).share(0, period, isOwn, timesOut) * period.Seconds(); late > 3 {
+			t.Errorf("seed %d: the queue is longer than a second for %.1f seconds, want at most 3", seed, late)
+		}
+	}
+}
+
 func TestARegionWithAmpleCapacityGetsTheRequestsDespiteItsOwnFaults(t *testing.T) {
 	t.Parallel()
 	const ms = time.Millisecond

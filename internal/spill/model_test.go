@@ -54,6 +54,7 @@ type record struct {
 	rank      spill.Rank
 	isRefused bool
 	outcome   spill.Outcome
+	waited    time.Duration // only for the region's own clients
 }
 
 type records []record
@@ -121,8 +122,8 @@ func (m model) run(seed uint64, length time.Duration) (all records) {
 			done.limit.Done(start.Add(done.at), done.ticket, done.result)
 		}
 		if r.random.Float64()*rate < m.own {
-			outcome, _ := r.serve(at, 0)
-			all = append(all, record{at: at, outcome: outcome})
+			outcome, waited := r.serve(at, 0)
+			all = append(all, record{at: at, outcome: outcome, waited: waited})
 		} else {
 			all = append(all, r.move(at))
 		}

@@ -18,7 +18,7 @@ const (
 	// The first round ends after floodRound if floodFactor times as many requests wait as the region can answer in
 	// time. Each moment of such a flood adds seconds to the queue.
 	floodRound  = 100 * time.Millisecond
-	floodFactor = 4
+	floodFactor = 1.5
 
 	// slowResults is how many slow results show a queue once the limit has been cut.
 	slowResults = 12
