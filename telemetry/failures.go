@@ -7,9 +7,16 @@ func (t *Traffic) Failures() map[string]uint64 {
 	defer t.mu.Unlock()
 	failures := map[string]uint64{}
 	for route, s := range t.all {
-		if all := s.slots.Load(); all != nil {
-			failures[route] = s.failures + all[t.slot.Load()].judged.failures()
+		if s.slots.Load() != nil {
+			failures[route] = s.failures.Load()
 		}
 	}
 	return failures
+}
+
+// countFailure adds a failed request to the result of Failures, if it belongs there.
+func (s *Series) countFailure(r *Request) {
+	if !r.Excused && (r.OnTrial || !r.Rejected) {
+		s.failures.Add(1)
+	}
 }

@@ -2,6 +2,7 @@ package telemetry_test
 
 import (
 	"maps"
+	"sync/atomic"
 	"testing"
 
 	"github.com/meshgw/meshgw/telemetry"
@@ -30,5 +31,24 @@ func TestFailuresIncludeTheRequestsOfATrial(t *testing.T) {
 	}
 	if got := traffic.Failures()["shop"]; got != 2 {
 		t.Errorf("got %d failures, want 2", got)
+	}
+}
+
+func TestFailuresIncludeTheRequestsThatEndWhileASlotEnds(t *testing.T) {
+	const requests = 200_000
+	traffic := telemetry.NewTraffic()
+	series := traffic.Series("shop")
+	var isDone atomic.Bool
+	go func() {
+		defer isDone.Store(true)
+		for range requests {
+			series.AddRequest(telemetry.Request{Status: 500, Failed: true})
+		}
+	}()
+	for !isDone.Load() {
+		traffic.Advance()
+	}
+	if got := traffic.Failures()["shop"]; got != requests {
+		t.Errorf("got %d failures, want %d", got, requests)
 	}
 }

@@ -56,8 +56,9 @@ type Series struct {
 	traffic *Traffic
 	slots   atomic.Pointer[[slots + 1]slot] // one more than Window has: the current slot
 
+	failures atomic.Uint64 // not a sum of the slots, which would miss a request that ends together with its slot
+
 	baseline baseline // guarded by Traffic.mu
-	failures uint64   // the failed requests of all ended slots; guarded by Traffic.mu
 }
 
 // StatusClasses is the number of classes of a status: 1 to 5 for its first digit, 0 for
@@ -152,6 +153,7 @@ func (s *Series) AddRequest(r Request) {
 	now.classes[class].Add(1)
 	if r.Failed {
 		now.errors.Add(1)
+		s.countFailure(&r)
 	}
 	if r.In > 0 {
 		now.in.Add(uint64(r.In))
@@ -179,7 +181,6 @@ func (t *Traffic) AdvanceAt(now time.Time) {
 			continue
 		}
 		s.baseline.add(all[ended].requests(), all[ended].errors.Load())
-		s.failures += all[ended].judged.failures()
 		t.trends.Add(route, all[ended].forTrend())
 		all[next].clear()
 	}

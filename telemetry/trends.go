@@ -10,17 +10,12 @@ import (
 // judged counts the requests of a slot by which the doctor judges a route. A quick, successful request changes nothing here.
 type judged struct {
 	failed, rejected atomic.Uint32
-	failedOnTrial    atomic.Uint32
 	waits            [trend.WaitClasses]atomic.Uint32
 }
 
 func (j *judged) add(r *Request) {
 	switch {
-	case r.Excused:
-	case r.OnTrial:
-		if r.Failed {
-			j.failedOnTrial.Add(1)
-		}
+	case r.Excused, r.OnTrial:
 	case r.Rejected:
 		j.rejected.Add(1)
 	case r.Failed:
@@ -32,10 +27,7 @@ func (j *judged) add(r *Request) {
 	}
 }
 
-func (j *judged) failures() uint64 { return uint64(j.failed.Load()) + uint64(j.failedOnTrial.Load()) }
-
 func (j *judged) clear() {
-	j.failedOnTrial.Store(0)
 	j.failed.Store(0)
 	j.rejected.Store(0)
 	for i := range j.waits {
