@@ -110,6 +110,14 @@ func withClient(cmd *cobra.Command, do func(client *api.Client, args []string) e
 	return cmd
 }
 
+// reportTimeout ends the wait for a frozen node. A working node waits only a few seconds for the other nodes.
+const reportTimeout = 30 * time.Second
+
+// withReportTimeout limits the time in which a node has to report on itself or on the mesh.
+func withReportTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, reportTimeout, fmt.Errorf("no response within %v", reportTimeout))
+}
+
 // addOutputFlag adds the flag -o for the output format. The first format is the default.
 func addOutputFlag(cmd *cobra.Command, formats ...string) *enumFlag {
 	o := &enumFlag{value: formats[0], options: formats}

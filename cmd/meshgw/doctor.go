@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -13,9 +11,6 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/cli"
 )
-
-// doctorTimeout ends the wait for a frozen node. A working node waits only a few seconds for the other nodes.
-const doctorTimeout = 30 * time.Second
 
 func doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -41,8 +36,7 @@ rejected the request.`,
 	output := addOutputFlag(cmd, "text", "json")
 	showsAll := cmd.Flags().Bool("all", false, "print all findings of each incident, instead of the first three")
 	return withClient(cmd, func(client *api.Client, _ []string) error {
-		noResponse := fmt.Errorf("no response within %v", doctorTimeout)
-		ctx, cancel := context.WithTimeoutCause(cmd.Context(), doctorTimeout, noResponse)
+		ctx, cancel := withReportTimeout(cmd.Context())
 		defer cancel()
 		d, err := client.Doctor(ctx)
 		if err != nil {

@@ -52,15 +52,18 @@ members that are not serving. Use --find to look up any other member.`,
 		case *find != "" && (*drift || *upstream != ""):
 			return fmt.Errorf("%w: --find cannot be combined with --drift or --upstream", errUsage)
 		}
-		if *drift {
-			return showDrift(cmd.Context(), cmd.OutOrStdout(), client, output.value)
-		}
-		show := func(w io.Writer) error { return showStatus(cmd.Context(), w, client, output.value) }
-		if *upstream != "" {
-			show = func(w io.Writer) error { return showUpstream(cmd.Context(), w, client, *upstream, output.value) }
-		}
-		if *find != "" {
-			show = func(w io.Writer) error { return showMembers(cmd.Context(), w, client, *find, output.value) }
+		show := func(w io.Writer) error {
+			ctx, cancel := withReportTimeout(cmd.Context())
+			defer cancel()
+			switch {
+			case *drift:
+				return showDrift(ctx, w, client, output.value)
+			case *find != "":
+				return showMembers(ctx, w, client, *find, output.value)
+			case *upstream != "":
+				return showUpstream(ctx, w, client, *upstream, output.value)
+			}
+			return showStatus(ctx, w, client, output.value)
 		}
 		if !*watch {
 			return show(cmd.OutOrStdout())
