@@ -19,11 +19,7 @@ type knownChange struct {
 
 // knownChanges is emptied after each release.
 func knownChanges() []knownChange {
-	return []knownChange{{
-		sentence: "The upstream of an error page gets no credentials of a request that was not authenticated",
-		routes:   `"error_pages"`,
-		aspects:  []string{errorPages + " header authorization", errorPages + " header x-api-key"},
-	}}
+	return nil
 }
 
 func (k knownChange) appliesTo(d difference) bool {

@@ -21,7 +21,7 @@ func TestAnUpgradeAndTheWayBackKeepTheBill(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := startBillingMesh(t, previous)
-	m.useAndCheck(false)
+	m.useAndCheck()
 	backup := filepath.Join(m.dir, "previous.backup")
 	m.command("backup", "save", backup)
 	backedUp := m.served
@@ -29,20 +29,20 @@ func TestAnUpgradeAndTheWayBackKeepTheBill(t *testing.T) {
 	for _, release := range []string{bin, previous, bin} {
 		for i := range m.nodes {
 			m.restart(release, i)
-			m.useAndCheck(release == bin && i == len(m.nodes)-1)
+			m.useAndCheck()
 		}
 	}
 	t.Log("going back and upgrading with all nodes at once")
 	m.restart(previous, 0, 1, 2)
-	m.useAndCheck(false)
+	m.useAndCheck()
 	m.restart(bin, 0, 1, 2)
-	m.useAndCheck(true)
+	m.useAndCheck()
 
 	t.Log("restoring the backup of the previous release")
 	m.run("meshgw", "backup", "restore", backup, "--data-dir", filepath.Join(m.dir, "restored"), "--keyring", m.keyring)
 	m.nodes = []*process{m.start("restored")}
 	m.served = backedUp
-	m.checkBill(true)
+	m.checkBill()
 }
 
 // billingMesh is a mesh with one tenant, whose requests it counts.
@@ -94,11 +94,10 @@ func (m *billingMesh) restart(release string, indexes ...int) {
 	allSee(m.t, m.nodes...)
 }
 
-// useAndCheck sends requests to every node, and checks the bill before and afterwards. No request runs while the ledger
-// takes over, so the bill must be exact.
-func (m *billingMesh) useAndCheck(mustBeComplete bool) {
+// useAndCheck sends requests to every node, and checks the bill before and afterwards.
+func (m *billingMesh) useAndCheck() {
 	m.t.Helper()
-	m.checkBill(mustBeComplete)
+	m.checkBill()
 	for _, p := range m.nodes {
 		for range 10 {
 			if err := wantStatus(http.StatusOK, p.listen.HTTP, "/", m.key); err != nil {
@@ -107,10 +106,11 @@ func (m *billingMesh) useAndCheck(mustBeComplete bool) {
 			m.served++
 		}
 	}
-	m.checkBill(mustBeComplete)
+	m.checkBill()
 }
 
-func (m *billingMesh) checkBill(mustBeComplete bool) {
+// checkBill waits until every node reports the exact bill as complete. Both releases count in the ledger.
+func (m *billingMesh) checkBill() {
 	m.t.Helper()
 	eventuallyWithin(m.t, time.Minute, fmt.Sprint("all nodes bill ", m.served, " requests"), func() error {
 		for _, p := range m.nodes {
@@ -118,7 +118,7 @@ func (m *billingMesh) checkBill(mustBeComplete bool) {
 			if err != nil {
 				return err
 			}
-			if usage.Limits[0].Used != m.served || (mustBeComplete && usage.Incomplete) {
+			if usage.Limits[0].Used != m.served || usage.Incomplete {
 				return fmt.Errorf("%s has %+v", p.name, usage)
 			}
 		}
