@@ -10,9 +10,8 @@ const maxKeysTried = 8 // keys to try for a token without a key ID
 // Keys verifies the tokens of one issuer with its latest key set. The zero Keys has no key
 // set and rejects all tokens.
 type Keys struct {
-	current    atomic.Pointer[generation]
-	unknownKey atomic.Bool
-	reload     atomic.Pointer[func()]
+	current atomic.Pointer[generation]
+	reload  atomic.Pointer[func()]
 }
 
 // generation is a key set with the tokens that it has verified. A new key set finds none of
@@ -135,7 +134,6 @@ func (k *Keys) verifyNew(now time.Time, g *generation, token []byte, p *Policy) 
 	default:
 		err = ErrUnknownKey
 	}
-	k.unknownKey.Store(true)
 	return nil, err
 }
 

@@ -274,14 +274,8 @@ func TestATokenLastsAsLongAsItsKey(t *testing.T) {
 	}
 	only, _ := auth.ParseKeySet([]byte(strings.ReplaceAll(string(i.keySet), `"ed"`, `"another"`)))
 	keys.Set(only)
-	if keys.TakeUnknownKey() {
-		t.Fatal("missed before anything was asked")
-	}
 	if _, err := keys.Verify(start, token, policy(t, "EdDSA")); !errors.Is(err, auth.ErrUnknownKey) {
 		t.Fatalf("its key is gone: got %v", err)
-	}
-	if !keys.TakeUnknownKey() || keys.TakeUnknownKey() {
-		t.Fatal("a missed key is told once")
 	}
 }
 

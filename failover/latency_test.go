@@ -143,25 +143,3 @@ func TestSlowResponsesAreUsualAlthoughTheFirstResponsesAreFast(t *testing.T) {
 		}
 	}
 }
-
-func TestAResponseIsLateForItsRoute(t *testing.T) {
-	tests := []struct {
-		usual, waited time.Duration
-		want          bool
-	}{
-		{0, 3 * time.Second, false}, // nothing is known of the route
-		{0, 5 * time.Second, true},
-		{5 * time.Millisecond, 500 * time.Millisecond, true},
-		{25 * time.Second, 30 * time.Second, false}, // long polls
-		{25 * time.Second, 51 * time.Second, true},
-	}
-	for _, tt := range tests {
-		var l failover.TypicalLatency
-		if tt.usual > 0 {
-			l.Observe(tt.usual)
-		}
-		if got := l.Exceeded(tt.waited); got != tt.want {
-			t.Errorf("usually %v, after %v: %v, want %v", tt.usual, tt.waited, got, tt.want)
-		}
-	}
-}

@@ -30,11 +30,6 @@ type Member struct {
 	Refused     bool          // failed, and its address refuses connections: the process has ended
 	RTT         time.Duration // estimated round trip, 0 = unknown; replaced by measurements
 	Region      string        // empty if unknown
-
-	// Deprecated: ServesCalls is ignored, because every supported release decides on calls.
-	ServesCalls bool
-	// Deprecated: Cooperates is ignored, because every supported release answers inquiries.
-	Cooperates bool
 }
 
 // SetMembers replaces the membership with all known nodes: alive, suspect, failed or left.

@@ -32,7 +32,6 @@ func (c *compiler) compileRoute(route *Route) *Rule {
 		Respond:         compileRespond(route.Respond),
 		RateLimits:      route.RateLimits,
 		Gather:          route.Gather,
-		IsByNode:        route.RateLimits || route.Gather != nil,
 		errorPages:      compileErrorPages(route.ErrorPages),
 		hasPathKeys:     route.keepsEncodedSlashes(),
 		upgrade:         route.Upgrade,

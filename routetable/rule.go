@@ -43,11 +43,6 @@ type Rule struct {
 	RateLimits bool // the route answers the rate limit service, instead of all these
 	Gather     []GatheredPart
 
-	// IsByNode reports whether RateLimits or Gather is set.
-	//
-	// Deprecated: The data plane no longer reads it, and it does not cover the actions of other features.
-	IsByNode bool
-
 	RewriteHost     string // empty = Host is not changed; if it has placeholders, AppendHost fills them in
 	rewritePath     rewriteMode
 	rewriteTo       string // new path, or new prefix without a trailing slash

@@ -104,7 +104,7 @@ func TestFilesWinOverAutomaticCertificates(t *testing.T) {
 		"a challenge":                   {[]edgetls.File{file}, "shop.example", []string{"acme-tls/1"}, byChallenge},
 		"an unknown challenge":          {[]edgetls.File{file}, "file.example", []string{"acme-tls/1"}, 0},
 	} {
-		certificates, err := edgetls.LoadWith(tt.files, "", auto)
+		certificates, err := edgetls.New(edgetls.Options{Files: tt.files, Automatic: auto, ClientCAs: edgetls.ClientCAFile("")})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -120,7 +120,9 @@ func TestAClientWithoutANameGetsTheCertificateOfTheAddress(t *testing.T) {
 	needs.LoopbackAddresses(t)
 	first, second := issue(t, 1, "file.example"), issue(t, 2, "127.0.0.2")
 	auto := automatic{"": issue(t, 3, "any.example"), "127.0.0.3": issue(t, 4, "127.0.0.3")}
-	certificates, err := edgetls.LoadWith([]edgetls.File{save(t, first), save(t, second)}, "", auto)
+	certificates, err := edgetls.New(edgetls.Options{
+		Files: []edgetls.File{save(t, first), save(t, second)}, Automatic: auto, ClientCAs: edgetls.ClientCAFile(""),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +153,7 @@ func TestAClientWithoutANameGetsTheCertificateOfTheAddress(t *testing.T) {
 
 func TestWithoutAnyCertificateThereIsNoListener(t *testing.T) {
 	t.Parallel()
-	if _, err := edgetls.Load(nil, ""); err == nil || !strings.Contains(err.Error(), "no certificate") {
+	if _, err := edgetls.New(edgetls.Options{ClientCAs: edgetls.ClientCAFile("")}); err == nil || !strings.Contains(err.Error(), "no certificate") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -38,8 +38,11 @@ func TestAHostWithSeveralCertificatesShowsOneThatTheClientSupports(t *testing.T)
 		content[name+".crt"] = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
 		content[name+".key"] = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
 	}
-	certificates, err := edgetls.LoadForHosts(func(path string) ([]byte, error) { return content[path], nil }, nil,
-		map[string][]edgetls.File{"*.test": {{Cert: "ecdsa.crt", Key: "ecdsa.key"}, {Cert: "rsa.crt", Key: "rsa.key"}}}, new(routetable.ListenerTLS).CAs())
+	certificates, err := edgetls.New(edgetls.Options{
+		Read:      func(path string) ([]byte, error) { return content[path], nil },
+		HostFiles: map[string][]edgetls.File{"*.test": {{Cert: "ecdsa.crt", Key: "ecdsa.key"}, {Cert: "rsa.crt", Key: "rsa.key"}}},
+		ClientCAs: new(routetable.ListenerTLS).CAs(),
+	})
 	check(err)
 	for scheme, want := range map[tls.SignatureScheme]x509.PublicKeyAlgorithm{tls.ECDSAWithP256AndSHA256: x509.ECDSA, tls.PSSWithSHA256: x509.RSA} {
 		got, err := certificates.Config().GetCertificate(&tls.ClientHelloInfo{

@@ -21,7 +21,11 @@ func TestTheFirstFileThatIsValidForANameIsChosen(t *testing.T) {
 		content[name] = append(identity.CertPEM(), identity.KeyPEM()...)
 		files = append(files, edgetls.File{Cert: name, Key: name})
 	}
-	certificates, err := edgetls.LoadFrom(func(path string) ([]byte, error) { return content[path], nil }, files, new(routetable.ListenerTLS).CAs(), nil)
+	certificates, err := edgetls.New(edgetls.Options{
+		Read:      func(path string) ([]byte, error) { return content[path], nil },
+		Files:     files,
+		ClientCAs: new(routetable.ListenerTLS).CAs(),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,11 +35,11 @@ func TestTheWaitForACertificateDoesNotCountAgainstTheHandshake(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		id := pki.SelfSigned(t, &x509.Certificate{DNSNames: []string{"shop.example"}, NotAfter: time.Now().Add(time.Hour)})
-		certificates, err := edgetls.LoadWith(nil, "", &slowAuthority{id.Pair()})
+		certificates, err := edgetls.New(edgetls.Options{Automatic: &slowAuthority{id.Pair()}, ClientCAs: edgetls.ClientCAFile("")})
 		if err != nil {
 			t.Fatal(err)
 		}
-		certificates, err = edgetls.LoadSharing(nil, nil, nil, noClientCAs{}, certificates) // as a listener with tls.auto does
+		certificates, err = edgetls.New(edgetls.Options{ClientCAs: noClientCAs{}, Shared: certificates}) // as a listener with tls.auto does
 		if err != nil {
 			t.Fatal(err)
 		}

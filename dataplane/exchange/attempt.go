@@ -43,9 +43,6 @@ type Attempt struct {
 
 	TestsRegion  bool // the attempt tests whether a failing region has recovered
 	AwaitsStatus bool // the response counts as served for its region, unless its trailers have a gRPC server error
-
-	// Deprecated: Wait is no longer used.
-	Wait failover.Wait //nolint:staticcheck // a released name
 }
 
 // HasRetryLeft reports whether the route allows another attempt after the current one.

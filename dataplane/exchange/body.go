@@ -5,7 +5,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/meshgw/meshgw/dataplane/problem"
 )
@@ -13,11 +12,6 @@ import (
 // MinBodyRate is the lowest average rate of a request body in bytes per second, unless timeouts.idle is
 // set. It protects against bodies that are sent slowly on purpose (slowloris).
 const MinBodyRate = 240
-
-// BodyIdleTimeout was the longest pause in a request body.
-//
-// Deprecated: use Exchange.ClientPause.
-const BodyIdleTimeout = 30 * time.Second
 
 // ReadSmallBody reads a body of known length into memory.
 func (x *Exchange) ReadSmallBody(in io.Reader) *problem.Error {

@@ -79,9 +79,6 @@ type limitCounts struct {
 	WouldRefuse      atomic.Uint64 // requests that the limit would have refused while it was a shadow
 
 	Waits limitwaits.Counter
-
-	// Deprecated: ChargedLater is never set, because a limit no longer remembers how it is charged.
-	ChargedLater atomic.Bool
 }
 
 // Tenant is a tenant with its limit.

@@ -23,16 +23,6 @@ type Mesh struct {
 
 	// LostRegions has the regions in which nodes have failed and no node is alive.
 	LostRegions map[string]bool
-
-	// HTTPOnly is ignored.
-	//
-	// Deprecated: every supported node relays TCP connections.
-	HTTPOnly map[string]bool
-
-	// SharedStickyName is ignored.
-	//
-	// Deprecated: every supported node reads the sticky cookie of each upstream by its own name.
-	SharedStickyName bool
 }
 
 // viewFor returns the nodes that count for an upstream. A doubted gateway is of no use to a direct upstream, and a strict

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"slices"
-	"sync/atomic"
 
 	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/quota"
@@ -58,11 +57,6 @@ func (u *Upstream) EndpointOfCookie(name, value []byte) *endpoint.Endpoint {
 // StickySessions makes and reads the cookies of sticky sessions.
 type StickySessions struct {
 	Secret func() *quota.Secret
-
-	// Mesh is ignored.
-	//
-	// Deprecated: the cookies no longer depend on the other nodes.
-	Mesh *atomic.Pointer[Mesh]
 }
 
 // Cookies returns the cookie names and values of u. They are made again when the secret changes.

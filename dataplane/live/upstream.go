@@ -47,9 +47,6 @@ type UpstreamState struct {
 	activity       activity
 	Gate           *Gate // where requests wait for a start on demand or for a restart
 
-	// Deprecated: Pages is no longer used.
-	Pages failover.Pages //nolint:staticcheck // a released name
-
 	// TrialWanted is set while an endpoint in a region without traffic waits for a request as its probe. It has
 	// nothing to do with trials of route tables.
 	TrialWanted atomic.Bool

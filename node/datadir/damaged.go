@@ -16,10 +16,6 @@ const (
 
 // SetAside renames a damaged file to NAME.damaged, so that it can be examined. An earlier file of that name gets a number.
 func (d *Dir) SetAside(name string, why error) {
-	if d.requiresRecovery(name) {
-		d.SetAsideUnrecovered(name, why)
-		return
-	}
 	d.setAside(name, name, why)
 }
 

@@ -33,13 +33,12 @@ func TestEveryDamagedFileIsKeptAndListedUntilItIsDeleted(t *testing.T) {
 func TestAFileThatCannotBeRenamedStillNeedsRecovery(t *testing.T) {
 	t.Parallel()
 	d := openDir(t, t.TempDir())
-	d.RequireRecovery("state")
 	d.SetAside("other", errors.New("garbage")) // the rename fails, because the file does not exist
-	if got := d.Unrecovered(); got != "" {
+	if got := d.UnrecoveredFiles(); len(got) > 0 {
 		t.Errorf("%s needs recovery", got)
 	}
-	d.SetAside("state", errors.New("garbage"))
-	if d.Unrecovered() == "" {
+	d.SetAsideUnrecovered("state", errors.New("garbage"))
+	if len(d.UnrecoveredFiles()) == 0 {
 		t.Error("no file needs recovery")
 	}
 }

@@ -29,7 +29,6 @@ type Dir struct {
 
 	failures    failures
 	damaged     sync.Map // the names of the files that were set aside, in this run or earlier
-	mustRecover []string // see RequireRecovery
 	unmoved     sync.Map // the files that need recovery but could not be renamed, as on a read-only disk
 	writes      writes
 	notes       notes

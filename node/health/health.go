@@ -15,10 +15,9 @@ import (
 // Each node writes a few keys. Verdicts change seldom and are sent at once. Loads are sent when they have changed
 // enough; in a large mesh, only the sums of each region are: see failover.LoadSum.
 const (
-	verdictsPrefix   = "verdicts/"
-	loadsPrefix      = "loads/"
-	heartbeatsPrefix = "beats/" // written only by the deprecated Heartbeat
-	sumsPrefix       = "sums/"  // followed by id/part
+	verdictsPrefix = "verdicts/"
+	loadsPrefix    = "loads/"
+	sumsPrefix     = "sums/" // followed by id/part
 )
 
 // State holds what each node reports about endpoints and its spare capacity. It is a
@@ -46,8 +45,7 @@ type Report struct {
 	Verdicts failover.Verdicts
 	Loads    failover.Loads
 	// Sum has the loads of all nodes in the node's region. See SetSum.
-	Sum           failover.Loads
-	LastHeartbeat time.Time // when the last heartbeat of the deprecated State.Heartbeat arrived
+	Sum failover.Loads
 }
 
 // New returns the empty state of the node with the given id.
@@ -95,7 +93,7 @@ func (h *State) put(key string, value []byte) (news bool) {
 	// earlier entries.
 	news = h.Put(key, uint64(h.incarnation)<<32, value)
 	if news {
-		h.refresh(time.Time{}, key)
+		h.refresh(key)
 	}
 	return news
 }
@@ -133,9 +131,9 @@ func (h *State) ReceiveHeartbeat(datagram []byte) {
 // DeleteNode deletes the reports of a node on all nodes. They return if the node publishes
 // again.
 func (h *State) DeleteNode(id string) {
-	for _, key := range []string{verdictsPrefix + id, loadsPrefix + id, heartbeatsPrefix + id} {
+	for _, key := range []string{verdictsPrefix + id, loadsPrefix + id} {
 		h.Delete(key)
-		h.refresh(time.Time{}, key)
+		h.refresh(key)
 	}
 	h.deleteSum(id, 0)
 }
@@ -168,8 +166,8 @@ func (h *State) Revision() uint64 {
 	return h.revision
 }
 
-// refresh decodes the value of a key. now is when a heartbeat arrived; zero for other keys.
-func (h *State) refresh(now time.Time, key string) {
+// refresh decodes the value of a key.
+func (h *State) refresh(key string) {
 	kind, id, _ := strings.Cut(key, "/")
 	id, _, _ = strings.Cut(id, "/")
 	h.mu.Lock()
@@ -186,8 +184,6 @@ func (h *State) refresh(now time.Time, key string) {
 		report.Loads = loads.Sorted()
 	case sumsPrefix:
 		report.Sum = h.sumOf(id)
-	case heartbeatsPrefix:
-		report.LastHeartbeat = now
 	default:
 		return
 	}
@@ -199,8 +195,7 @@ func (h *State) store(id string, report Report) {
 	h.revision++
 	isEmpty := report.Verdicts.Incarnation == 0 &&
 		report.Loads.Incarnation == 0 &&
-		report.Sum.Incarnation == 0 &&
-		report.LastHeartbeat.IsZero()
+		report.Sum.Incarnation == 0
 	if isEmpty {
 		delete(h.byNode, id)
 		return
@@ -211,9 +206,8 @@ func (h *State) store(id string, report Report) {
 // Merge implements gossip.State.
 func (h *State) Merge(data []byte) error {
 	changed, err := h.Map.Merge(data)
-	now := time.Now()
 	for _, key := range changed {
-		h.refresh(now, key)
+		h.refresh(key)
 	}
 	if err != nil {
 		return fmt.Errorf("merge health: %w", err)

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/failover"
@@ -20,32 +18,12 @@ func TestHealthTravels(t *testing.T) {
 	if a.SetVerdicts(down) {
 		t.Error("the same verdicts again are news")
 	}
-	began := time.Now()
-	a.Heartbeat(began)
 	a.SetLoads([]failover.Load{{Upstream: "orders", Headroom: 100}})
 	exchange(t, a, b)
 	said := b.Of("a")
 	if len(said.Verdicts.Verdicts) != 1 || said.Verdicts.Verdicts[0].Check != failover.CheckDown || said.Loads.Loads[0].Headroom != 100 {
 		t.Errorf("b heard %+v", said)
 	}
-	if said.LastHeartbeat.Before(began) {
-		t.Errorf("heard at %v, before it was said at %v", said.LastHeartbeat, began)
-	}
-}
-
-func TestABeatIsASignOfLife(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a, b := New("a", 1, "eu"), New("b", 1, "eu")
-		a.Heartbeat(time.Now())
-		exchange(t, a, b)
-		first := b.Of("a").LastHeartbeat
-		time.Sleep(time.Millisecond)
-		a.Heartbeat(time.Now())
-		exchange(t, a, b)
-		if again := b.Of("a").LastHeartbeat; !again.After(first) {
-			t.Errorf("heard at %v and then at %v", first, again)
-		}
-	})
 }
 
 func TestCalmIsNotTold(t *testing.T) {
@@ -91,7 +69,6 @@ func TestForgottenNodesSayNothing(t *testing.T) {
 	a, b := New("a", 1, "eu"), New("b", 1, "eu")
 	a.SetVerdicts(nil)
 	a.SetLoads([]failover.Load{{Upstream: "orders"}})
-	a.Heartbeat(time.Now())
 	exchange(t, a, b)
 	b.DeleteNode("a")
 	if said := b.Of("a"); said.Verdicts.Incarnation != 0 || said.Loads.Incarnation != 0 || len(b.byNode) != 0 {

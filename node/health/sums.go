@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/meshgw/meshgw/failover"
 )
@@ -37,7 +36,7 @@ func (h *State) SetSum(sum []failover.Load) {
 func (h *State) deleteSum(id string, part int) {
 	for key := sumKey(id, part); h.has(key); key = sumKey(id, part) {
 		h.Delete(key)
-		h.refresh(time.Time{}, key)
+		h.refresh(key)
 		part++
 	}
 }

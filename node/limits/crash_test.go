@@ -48,7 +48,7 @@ func TestANewNodeThatIsKilledKeepsItsCountsAndExtraAmounts(t *testing.T) {
 			cancel()
 			<-n.ended
 		}()
-		go n.Run(ctx)
+		go runWithMonitor(ctx, n.Limiter)
 		synctest.Wait()
 
 		if err := n.state.books.SetExtra(n.Key(l, nil), extra); err != nil {

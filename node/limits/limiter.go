@@ -1,7 +1,6 @@
 package limits
 
 import (
-	"context"
 	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
@@ -78,9 +77,6 @@ type Mesh interface {
 	Members() []Member
 	// Send sends a datagram to the Limiter of another node. It may get lost.
 	Send(member string, data []byte)
-	// RefusesConnection reports whether the address of a member refuses connections. If the address is unreachable, it
-	// returns when ctx ends.
-	RefusesConnection(ctx context.Context, addr string) bool
 	// MayCreateSecret reports whether this node, after waiting so long for the secret of
 	// the mesh, may create one.
 	MayCreateSecret(waited time.Duration) bool
@@ -97,16 +93,11 @@ type Member struct {
 // NodeID converts a node's id to the short form that datagrams use.
 func NodeID(id string) quota.NodeID { return quota.NodeID(xxhash.Sum64String(id)) }
 
-// New returns the Limiter of the node id, with the default settings.
-func New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Logger) *Limiter {
-	return Config{}.New(id, mesh, state, log)
-}
-
 // Config has the settings of a Limiter. The zero value has the defaults.
 type Config struct {
 	ReclaimAfter time.Duration // see quota.Config.ReclaimAfter
 
-	// Reach is the node's monitor of the gossip port. If nil, the Limiter runs its own with Mesh.RefusesConnection.
+	// Reach is the node's monitor of the gossip port.
 	Reach *reach.Monitor
 
 	// Routes reports whether the node has a route table. If nil, the node is assumed to have a table.

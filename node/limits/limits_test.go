@@ -146,7 +146,7 @@ func (net *network) addIn(t *testing.T, region, name string, dir *datadir.Dir) *
 		t.Fatal(err)
 	}
 	n := &node{net: net, name: name, region: region, id: datadir.Identity{ID: name, Incarnation: 1}, founder: len(net.nodes) == 0}
-	n.Limiter = New(n.id, n, state, zerolog.Nop())
+	n.Limiter = newLimiter(n.id, n, state)
 	net.nodes = append(net.nodes, n)
 	return n
 }
@@ -156,7 +156,7 @@ func (net *network) start(limits ...*quota.Limit) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	for _, n := range net.nodes {
-		wg.Go(func() { n.Run(ctx) })
+		wg.Go(func() { runWithMonitor(ctx, n.Limiter) })
 	}
 	time.Sleep(settledAfter)
 	for _, n := range net.nodes {
@@ -386,7 +386,7 @@ func TestLongQuotasSurviveARestart(t *testing.T) {
 		for life, want := range []int{3, 2, 0} {
 			net := &network{}
 			a := net.add(t, "a", dir)
-			a.Limiter = New(datadir.Identity{ID: "a", Incarnation: uint32(life + 1)}, a, a.state, zerolog.Nop())
+			a.Limiter = newLimiter(datadir.Identity{ID: "a", Incarnation: uint32(life + 1)}, a, a.state)
 			stop := net.start(l)
 			allowed := 0
 			for range 3 {

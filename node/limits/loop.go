@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/node/internal/reach"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -33,10 +32,6 @@ func (l *Limiter) Run(ctx context.Context) {
 	loopCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	wg.Go(func() { l.awaitSecret(loopCtx) })
-	if l.reach == nil {
-		l.reach = reach.NewMonitor(connectionsOnly{l.mesh})
-		wg.Go(func() { l.reach.Run(loopCtx) })
-	}
 	wg.Go(func() { l.recordsLoop(loopCtx) })
 	wg.Go(func() { l.state.books.Run(loopCtx, l.peersOfLedger) })
 	wg.Go(func() { l.openingLoop(loopCtx) })

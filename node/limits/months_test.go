@@ -98,7 +98,7 @@ func (f *fleet) start(i int) {
 		id.Incarnation += f.runs[i].member.Incarnation
 	}
 	r := &run{fleet: f, member: Member{Name: id.ID, Member: quota.Member{ID: NodeID(id.ID), Incarnation: id.Incarnation}}}
-	r.Limiter = New(id, r, state, zerolog.Nop())
+	r.Limiter = newLimiter(id, r, state)
 	for _, other := range f.alive() {
 		r.fetchFrom(other)
 	}
@@ -111,7 +111,7 @@ func (f *fleet) start(i int) {
 	f.mu.Lock()
 	f.runs[i] = r
 	f.mu.Unlock()
-	go r.Run(ctx)
+	go runWithMonitor(ctx, r.Limiter)
 	time.Sleep(settledAfter)
 }
 
@@ -401,7 +401,7 @@ func BenchmarkUsed(b *testing.B) {
 	for _, tenants := range []int{1000, 100_000} {
 		b.Run(fmt.Sprint(tenants, " tenants"), func(b *testing.B) {
 			l := monthly(1000)
-			r := &run{Limiter: New(datadir.Identity{ID: "a", Incarnation: 1}, nil, newState(time.Now), zerolog.Nop())}
+			r := &run{Limiter: newLimiter(datadir.Identity{ID: "a", Incarnation: 1}, nil, newState(time.Now))}
 			r.Configure([]*quota.Limit{l})
 			for tenant := range tenants {
 				r.Count(l, r.keyOf(l, tenant), 7)

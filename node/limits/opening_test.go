@@ -56,10 +56,10 @@ func startAlone(t *testing.T, dir *datadir.Dir, incarnation uint32, l *quota.Lim
 	}
 	a := &alone{id: datadir.Identity{ID: "a", Node: "a", Incarnation: incarnation}, peers: make(chan []books.Peer, 1)}
 	a.peers <- nil
-	a.Limiter = New(a.id, a, state, zerolog.Nop())
+	a.Limiter = newLimiter(a.id, a, state)
 	a.Configure([]*quota.Limit{l})
 	ctx, cancel := context.WithCancel(t.Context())
-	go a.Run(ctx)
+	go runWithMonitor(ctx, a.Limiter)
 	a.stop = func() {
 		cancel()
 		<-a.ended

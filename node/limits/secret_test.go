@@ -87,7 +87,7 @@ func TestALoneNodeCreatesNoSecretBeforeItHasRoutes(t *testing.T) {
 		ctx, stop := context.WithTimeout(t.Context(), time.Minute+time.Millisecond)
 		defer stop()
 		n.hasRoutes = func() bool { return ctx.Err() != nil } // it gets routes just before it stops
-		go n.Run(ctx)
+		go runWithMonitor(ctx, n.Limiter)
 		time.Sleep(time.Minute)
 		if _, ok := n.state.Get(secretKey); ok {
 			t.Error("an empty node has created a secret")

@@ -2,10 +2,8 @@ package limits
 
 import (
 	"regexp"
-	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -24,20 +22,5 @@ func TestSubjectsShowAddressesButNoOtherValues(t *testing.T) {
 	}
 	if a, b := hideValues(&quota.Secret{1}, `a="b"`), hideValues(&quota.Secret{2}, `a="b"`); a == b {
 		t.Errorf("two meshes show %s", a)
-	}
-}
-
-func TestTheAnswerOfAnOlderNodeIsRedactedAndMatchesOnlyWholeValues(t *testing.T) {
-	t.Parallel()
-	l := &Limiter{state: new(State)}
-	l.state.secret.Store(&quota.Secret{1})
-	for asked, found := range map[string]bool{
-		"": true, "per-key": true, "x-api-key": true, "s3cret=": true, "X-Api-Key=s3cret=": true, `x-api-key="s3cret="`: true,
-		"s3c": false, `x-api-key="s3`: false, "other=s3cret=": false,
-	} {
-		got := l.Redact([]api.LimitUse{{Limit: api.Limit{Name: "per-key"}, Keys: []api.LimitKey{{Key: "a1", Of: `x-api-key="s3cret="`}}}}, asked)
-		if (len(got) > 0) != found || (found && !strings.HasPrefix(got[0].Keys[0].Of, "x-api-key=(hidden:")) {
-			t.Errorf("%q: got %+v, want found %t", asked, got, found)
-		}
 	}
 }

@@ -5,7 +5,6 @@ package links
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -45,11 +44,6 @@ type Config struct {
 
 	// Check returns why the link of a node is unreachable, or nil.
 	Check func(ctx context.Context, node, addr string) error
-
-	// Secure returns the TLS settings of a link, or nil for an unencrypted link. It is used only if Check is nil.
-	//
-	// Deprecated: set Check.
-	Secure func(node string) *tls.Config
 }
 
 // Links are the links of a node to the regions that may take over its requests.
@@ -61,9 +55,6 @@ type Links struct {
 
 // New returns links that Run tests.
 func New(cfg Config, log zerolog.Logger) *Links {
-	if cfg.Check == nil {
-		cfg.Check = cfg.handshake
-	}
 	return &Links{cfg: cfg, log: log}
 }
 

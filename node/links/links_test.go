@@ -1,7 +1,7 @@
 package links
 
 import (
-	"crypto/tls"
+	"context"
 	"net"
 	"strings"
 	"testing"
@@ -42,7 +42,7 @@ func TestARegionWithoutAWorkingLinkIsClosed(t *testing.T) {
 	} {
 		l := New(Config{
 			Region: "eu", Enabled: !tt.disabled, Nodes: func() []Node { return tt.nodes },
-			Table: func() *routetable.Table { return table }, Secure: func(string) *tls.Config { return nil },
+			Table: func() *routetable.Table { return table }, Check: connect,
 		}, zerolog.Nop())
 		result := l.test(t.Context())
 		l.closed.Store(&result)
@@ -51,4 +51,12 @@ func TestARegionWithoutAWorkingLinkIsClosed(t *testing.T) {
 			t.Errorf("%s: got %+v, want %q", name, closed, tt.want)
 		}
 	}
+}
+
+func connect(ctx context.Context, _, addr string) error {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
 }

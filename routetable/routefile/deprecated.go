@@ -1,8 +1,0 @@
-package routefile
-
-// Reading is FileReader.
-//
-// Deprecated: use FileReader.
-//
-//go:fix inline
-type Reading = FileReader
