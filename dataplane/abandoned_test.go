@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/internal/telemetry"
 )
 
 func TestARequestFailsOnlyIfItsClientLeavesAfterALongWaitForTheService(t *testing.T) {

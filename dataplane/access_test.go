@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/ban"
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -106,14 +106,14 @@ func (g *gateway) denials(t *testing.T, by string) float64 {
 }
 
 func TestLookingForBansDoesNotAllocate(t *testing.T) {
-	l := ban.NewList()
+	l := bans.NewList()
 	for i := range 1000 {
 		p := netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), 32)
-		if err := l.Put(time.Now(), ban.Ban{Prefix: p, For: time.Hour}); err != nil {
+		if err := l.Put(time.Now(), bans.Ban{Prefix: p, For: time.Hour}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	var set atomic.Pointer[ban.Set]
+	var set atomic.Pointer[bans.Set]
 	set.Store(l.Set(time.Now()))
 	cfg := dataplane.Config{Banned: func(ip netip.Addr) bool { return set.Load().Contains(ip) }}
 	request := steadyWith(t, cfg, func(addr string) *routetable.Spec { return toUpstream(addr) }, "")

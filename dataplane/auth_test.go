@@ -20,8 +20,8 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"github.com/meshgw/meshgw/auth"
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/routetable"
 )
 

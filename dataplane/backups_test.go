@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/proxytest"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/proxytest"
 )
 
 // spare is a service that responds with its name. It answers /busy with 503, and resets the connection for /crash.

@@ -20,9 +20,9 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/rig"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 const get = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"

@@ -10,8 +10,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/nodetest"
-	"github.com/meshgw/meshgw/internal/testing/proxytest"
+	"github.com/meshgw/meshgw/test/nodetest"
+	"github.com/meshgw/meshgw/test/proxytest"
 )
 
 // behindBalancer starts a gateway that trusts the test's client and 10.0.0.0/8 as proxies.

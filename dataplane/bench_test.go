@@ -12,8 +12,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/telemetry"
 )
 
 // steady serves small GETs over one connection, all of it steady: the

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/proxytest"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/proxytest"
 )
 
 func startBuffering(t *testing.T, plane dataplane.Config, keys string, service http.HandlerFunc) *proxytest.Gateway {

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/internal/bulk"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/dataplane/socket/bulk"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // These tests use real sockets, because only those get large buffers.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 func refuseNormal(s *dataplane.Server) {

@@ -15,9 +15,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/pki"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/proxytest"
+	"github.com/meshgw/meshgw/test/pki"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/proxytest"
 )
 
 // serveHealth answers the health checks of TestHealthChecksWithPortsAndTexts.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/proxytest"
+	"github.com/meshgw/meshgw/test/proxytest"
 )
 
 func TestTheRouteWithTheNarrowestClientNetworksWins(t *testing.T) {

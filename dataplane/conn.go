@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/auth"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/internal/tcpproxy"
 	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/dataplane/tcpproxy"
+	"github.com/meshgw/meshgw/internal/auth"
 )
 
 // clientConn is a client's TCP connection, with TLS if the listener has it. It holds only what has to be remembered

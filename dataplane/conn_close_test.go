@@ -17,10 +17,10 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/edgetls"
-	"github.com/meshgw/meshgw/internal/testing/needs"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/dataplane/socket/edgetls"
+	"github.com/meshgw/meshgw/internal/telemetry"
+	"github.com/meshgw/meshgw/test/needs"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // slowLine is a connection over which perSecond bytes arrive, through buffers as small as they can be.

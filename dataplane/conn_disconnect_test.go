@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/needs"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/needs"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // silentUpstream answers only when let go, and counts the exchanges that the

@@ -11,8 +11,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/dataplane/socket"
-	"github.com/meshgw/meshgw/internal/testing/pki"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/pki"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // acceptOne returns a new connection that nobody serves yet, and its client.

@@ -3,7 +3,7 @@ package dataplane
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/meshgw/meshgw/dataplane/internal/http3"
+	"github.com/meshgw/meshgw/dataplane/protocol/http3"
 )
 
 // connMetrics are the metrics of client connections.

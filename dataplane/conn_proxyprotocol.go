@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/proxyproto"
+	"github.com/meshgw/meshgw/dataplane/protocol/proxyproto"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 

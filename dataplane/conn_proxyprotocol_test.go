@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/edgetls"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/dataplane/socket/edgetls"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 const proxyLine = "PROXY TCP4 192.0.2.7 10.0.0.1 8080 443\r\n"

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/internal/budget"
-	"github.com/meshgw/meshgw/dataplane/internal/pacing"
-	"github.com/meshgw/meshgw/dataplane/internal/tcpproxy"
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/dataplane/tcpproxy"
+	"github.com/meshgw/meshgw/internal/sched"
 )
 
 // trackedConn is what the registry needs of a client's connection, over TCP or QUIC. Times are moments, and zero means
@@ -63,7 +63,7 @@ type clientConns struct {
 	drained       chan struct{}      // closed when draining and no connection is open
 	closing       atomic.Bool        // idle connections are closed at once
 	idle          *socket.IdlePoller // set by Serve; nil = connections keep their goroutines
-	pacer         *pacing.Pacer      // set by Serve; nil = requests begin at once
+	pacer         *sched.Pacer       // set by Serve; nil = requests begin at once
 
 	relays   tcpproxy.Registry // the connections of TCP routes, and upgraded connections
 	finished finishedConns

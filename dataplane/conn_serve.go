@@ -11,11 +11,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/edgetls"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/headers"
-	"github.com/meshgw/meshgw/dataplane/proxyproto"
+	"github.com/meshgw/meshgw/dataplane/protocol/proxyproto"
 	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/dataplane/socket/edgetls"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // labelled reports whether any metric has that value of that label.

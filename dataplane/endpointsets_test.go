@@ -14,9 +14,9 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/internal/state/endpointset"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/endpointset"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // putSet replaces the addresses of a set. Without addresses, it removes the set.

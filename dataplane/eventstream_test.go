@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // Nothing is written to the clients that would fail. They are enough to open a breaker, if it were the endpoint's fault.

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // The memory of one request serves the next, which is not told of its tries.

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/needs"
-	"github.com/meshgw/meshgw/internal/testing/proxytest"
+	"github.com/meshgw/meshgw/test/needs"
+	"github.com/meshgw/meshgw/test/proxytest"
 )
 
 // dropPackets makes the kernel drop all packets that arrive for a connection, or deliver them again.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/proxytest"
+	"github.com/meshgw/meshgw/test/proxytest"
 )
 
 // startHeaderMirror starts a gateway with one route, which has the given keys. Its service returns each request header

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/meshtest"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/meshtest"
 )
 
 // A freeze has requests that are stuck in eu, and a small service in us to which they can move.

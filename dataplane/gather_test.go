@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable/routefile"
-	"github.com/meshgw/meshgw/telemetry"
 )
 
 const gathering = `

@@ -18,10 +18,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/edgetls"
-	"github.com/meshgw/meshgw/internal/testing/grpctest"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/dataplane/socket/edgetls"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/grpctest"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // overProtocol is a spec of one route to an endpoint that speaks protocol.

@@ -5,9 +5,9 @@ import (
 	"net"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/internal/bulk"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/dataplane/socket/bulk"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 )
 

@@ -4,7 +4,7 @@ import (
 	"bufio"
 	"io"
 
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
 // chunkReader reads the chunked body of a request.

@@ -1,6 +1,6 @@
 package dataplane
 
-import "github.com/meshgw/meshgw/dataplane/message"
+import "github.com/meshgw/meshgw/dataplane/protocol/message"
 
 // maxUsualHead bounds what readUsualHead copies before it knows where the head ends.
 const maxUsualHead = 8 << 10

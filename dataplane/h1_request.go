@@ -7,8 +7,8 @@ import (
 	"unicode"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 )
 
 // parseRequest checks the head and fills in the Exchange. Everything that two parsers could read differently is

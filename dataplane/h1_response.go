@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/forward"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/step/forward"
 )
 
 // chunkEnd follows the data of each chunk.

@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/internal/tcpproxy"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/tcpproxy"
 )
 
 // tunnel sends the response 101, and hands the connection over to a relay. The relay keeps f until it ends.

@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/grpc"
-	"github.com/meshgw/meshgw/dataplane/http2"
-	"github.com/meshgw/meshgw/dataplane/link"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/grpc"
+	"github.com/meshgw/meshgw/dataplane/protocol/http2"
+	"github.com/meshgw/meshgw/dataplane/protocol/link"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/http2"
+	"github.com/meshgw/meshgw/dataplane/protocol/http2"
 )
 
 // h2Preface is what a client sends first on a connection without TLS if it knows that the server

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/http2"
-	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/protocol/http2"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 )
 
 // parseRequest checks the head and fills in the Exchange. Package http2 has enforced the rules of

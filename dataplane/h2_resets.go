@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/http2"
+	"github.com/meshgw/meshgw/dataplane/protocol/http2"
 )
 
 // It is cheap for a client to open and reset streams, and expensive for a server (CVE-2023-44487,

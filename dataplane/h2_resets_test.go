@@ -20,8 +20,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // rawHTTP2 is a client that sends frames as it likes.

@@ -22,8 +22,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/grpctest"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/grpctest"
 )
 
 // Here real clients and services of gRPC do what they do every day, with a gateway

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/edgetls"
+	"github.com/meshgw/meshgw/dataplane/socket/edgetls"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/grpc"
 	"github.com/meshgw/meshgw/dataplane/headers"
-	"github.com/meshgw/meshgw/dataplane/internal/downstream"
-	"github.com/meshgw/meshgw/dataplane/internal/http3"
-	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/protocol/grpc"
+
+	"github.com/meshgw/meshgw/dataplane/protocol/http3"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 )
 
 // arrivalTimeout is the wait for data that may have arrived already. QUIC streams have no read that never waits.
@@ -190,7 +190,7 @@ func (f *downstreamH3) Read(p []byte) (int, error) {
 }
 
 // WithheldBody implements downstream.HTTP.
-func (f *downstreamH3) WithheldBody() downstream.WithheldBody {
+func (f *downstreamH3) WithheldBody() exchange.WithheldBody {
 	f.expectsContinue.Store(true)
 	return f
 }

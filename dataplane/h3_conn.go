@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/auth"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/internal/http3"
+	"github.com/meshgw/meshgw/dataplane/protocol/http3"
+	"github.com/meshgw/meshgw/internal/auth"
 )
 
 // h3Conn is a client's connection that speaks HTTP/3. It implements trackedConn and http3.Handler.

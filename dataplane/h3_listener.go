@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/internal/http3"
+	"github.com/meshgw/meshgw/dataplane/protocol/http3"
 )
 
 // HTTP3Listener is a UDP socket at which clients speak HTTP/3.

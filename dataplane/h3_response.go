@@ -8,9 +8,9 @@ import (
 	"strconv"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/grpc"
-	"github.com/meshgw/meshgw/dataplane/internal/http3"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/grpc"
+	"github.com/meshgw/meshgw/dataplane/protocol/http3"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
 // Inform implements Downstream.

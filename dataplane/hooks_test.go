@@ -14,15 +14,15 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/dataplane/problem"
-	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // withHook returns the configuration of a gateway in which every request has the hook h.
 func withHook(h hook) dataplane.Config {
-	return dataplane.Config{Features: []filter.Feature{onEveryRoute(func(*exchange.Exchange) (*filter.Response, filter.Hook) { return nil, h })}}
+	return dataplane.Config{Features: []feature.Feature{onEveryRoute(func(*exchange.Exchange) (*feature.Response, feature.Hook) { return nil, h })}}
 }
 
 // changedBody is a body whose pieces pass through change.
@@ -61,10 +61,10 @@ func TestAStreamOfTheWrongLengthEndsTheConnection(t *testing.T) {
 	t.Parallel()
 	for _, pieces := range []int{1, 3} {
 		finished := make(chan error, 2)
-		streams := onEveryRoute(func(*exchange.Exchange) (*filter.Response, filter.Hook) {
-			return &filter.Response{Status: 200, Stream: &repeated{[]byte("12345"), pieces}, Length: 10}, hook{finish: func(err error) { finished <- err }}
+		streams := onEveryRoute(func(*exchange.Exchange) (*feature.Response, feature.Hook) {
+			return &feature.Response{Status: 200, Stream: &repeated{[]byte("12345"), pieces}, Length: 10}, hook{finish: func(err error) { finished <- err }}
 		})
-		expectCutOff(t, startGateway(t, dataplane.Config{Features: []filter.Feature{streams}}, toUpstream(nobodyListens)), 10)
+		expectCutOff(t, startGateway(t, dataplane.Config{Features: []feature.Feature{streams}}, toUpstream(nobodyListens)), 10)
 		if err := <-finished; err == nil {
 			t.Errorf("%d pieces: Finish got no error", pieces)
 		}
@@ -75,7 +75,7 @@ func TestAWrappedBodyOfTheWrongLengthEndsTheConnection(t *testing.T) {
 	t.Parallel()
 	for _, change := range []func([]byte) []byte{doubled, func(piece []byte) []byte { return piece[:len(piece)/2] }} {
 		for _, size := range []int{10, 200_000} { // one body arrives with its head, and the other is streamed
-			wraps := withHook(hook{response: func(x *exchange.Exchange) *filter.Response {
+			wraps := withHook(hook{response: func(x *exchange.Exchange) *feature.Response {
 				x.Attempt.Body = changedBody{x.Attempt.Body, change}
 				return nil
 			}})
@@ -86,17 +86,17 @@ func TestAWrappedBodyOfTheWrongLengthEndsTheConnection(t *testing.T) {
 
 func TestAHookChangesTheBody(t *testing.T) {
 	t.Parallel()
-	sameLength := func(x *exchange.Exchange) *filter.Response {
+	sameLength := func(x *exchange.Exchange) *feature.Response {
 		x.Attempt.Body = changedBody{x.Attempt.Body, bytes.ToUpper}
 		return nil
 	}
-	otherLength := func(x *exchange.Exchange) *filter.Response {
+	otherLength := func(x *exchange.Exchange) *feature.Response {
 		from := &x.Attempt.Response
-		return &filter.Response{Status: from.Status, Fields: from.Fields, Stream: changedBody{x.Attempt.Body, doubled}, Length: message.Chunked}
+		return &feature.Response{Status: from.Status, Fields: from.Fields, Stream: changedBody{x.Attempt.Body, doubled}, Length: message.Chunked}
 	}
 	for _, size := range []int{10, 200_000} {
 		up := startRecorder(t, always(withBodyOf(size)))
-		for want, change := range map[string]func(*exchange.Exchange) *filter.Response{strings.Repeat("X", size): sameLength, strings.Repeat("x", 2*size): otherLength} {
+		for want, change := range map[string]func(*exchange.Exchange) *feature.Response{strings.Repeat("X", size): sameLength, strings.Repeat("x", 2*size): otherLength} {
 			g := startGateway(t, withHook(hook{response: change}), toUpstream(up.addr))
 			for _, protocol := range bothProtocols() {
 				if status, _, body := fetchFrom(t, g, protocol, "GET", "/"); status != 200 || body != want {
@@ -109,7 +109,7 @@ func TestAHookChangesTheBody(t *testing.T) {
 
 func TestAWrappedBodyKeepsItsTrailersAndHeadKeepsItsLength(t *testing.T) {
 	t.Parallel()
-	wraps := withHook(hook{response: func(x *exchange.Exchange) *filter.Response {
+	wraps := withHook(hook{response: func(x *exchange.Exchange) *feature.Response {
 		x.Attempt.Body = changedBody{x.Attempt.Body, bytes.ToUpper}
 		return nil
 	}})
@@ -137,8 +137,10 @@ func TestHooksOnlyFinishIfTheClientHasLeft(t *testing.T) {
 		return false
 	})
 	g := startGateway(t, withHook(hook{
-		response: func(*exchange.Exchange) *filter.Response { return &filter.Response{Status: 200, Body: []byte("stale")} },
-		finish:   func(err error) { finished <- err },
+		response: func(*exchange.Exchange) *feature.Response {
+			return &feature.Response{Status: 200, Body: []byte("stale")}
+		},
+		finish: func(err error) { finished <- err },
 	}), toUpstream(up.addr))
 	c, err := net.Dial("tcp", g.addr)
 	if err != nil {
@@ -161,7 +163,7 @@ func TestAHookSeesOnlyTheLastAttempt(t *testing.T) {
 		return attempts.Add(1) > 1 && okay(head, c, r)
 	}
 	spec := toUpstream(startRecorder(t, flaky).addr, startRecorder(t, flaky).addr)
-	g := startGateway(t, withHook(hook{response: func(*exchange.Exchange) *filter.Response { calls.Add(1); return nil }}), spec)
+	g := startGateway(t, withHook(hook{response: func(*exchange.Exchange) *feature.Response { calls.Add(1); return nil }}), spec)
 	if status, _, _ := fetchFrom(t, g, "HTTP/1.1", "GET", "/"); status != 200 || attempts.Load() != 2 || calls.Load() != 1 {
 		t.Errorf("got %d after %d attempts and %d calls of the hook, want 200, 2 and 1", status, attempts.Load(), calls.Load())
 	}
@@ -176,7 +178,7 @@ func TestAHookOfAnUpgradeFinishesWithTheTunnel(t *testing.T) {
 		return false
 	})
 	g := startGateway(t, withHook(hook{
-		response: func(x *exchange.Exchange) *filter.Response {
+		response: func(x *exchange.Exchange) *feature.Response {
 			x.Attempt.Response.Fields = message.Append(x.Attempt.Response.Fields, "x-hook", []byte("yes"))
 			x.Attempt.Body = changedBody{x.Attempt.Body, doubled}
 			return nil
@@ -205,9 +207,9 @@ func TestAHookOfAnUpgradeFinishesWithTheTunnel(t *testing.T) {
 
 func TestARejectionByAHookWinsOverItsResponse(t *testing.T) {
 	t.Parallel()
-	g := startGateway(t, withHook(hook{response: func(x *exchange.Exchange) *filter.Response {
+	g := startGateway(t, withHook(hook{response: func(x *exchange.Exchange) *feature.Response {
 		x.Result.Reject(problem.Error{Code: problem.Denied})
-		return &filter.Response{Status: 200}
+		return &feature.Response{Status: 200}
 	}}), toUpstream(startRecorder(t, okay).addr))
 	if status, _, _ := fetchFrom(t, g, "HTTP/1.1", "GET", "/"); status != http.StatusForbidden {
 		t.Errorf("got %d, want 403", status)
@@ -216,13 +218,13 @@ func TestARejectionByAHookWinsOverItsResponse(t *testing.T) {
 
 func TestAnEarlierHookCannotReplaceARejection(t *testing.T) {
 	t.Parallel()
-	fallback := withHook(hook{response: func(x *exchange.Exchange) *filter.Response {
+	fallback := withHook(hook{response: func(x *exchange.Exchange) *feature.Response {
 		if x.Result.Problem == nil {
 			return nil
 		}
-		return &filter.Response{Status: 200, Body: []byte("stale")}
+		return &feature.Response{Status: 200, Body: []byte("stale")}
 	}})
-	guard := withHook(hook{response: func(x *exchange.Exchange) *filter.Response {
+	guard := withHook(hook{response: func(x *exchange.Exchange) *feature.Response {
 		x.Result.Reject(problem.Error{Code: problem.Denied})
 		return nil
 	}})
@@ -240,14 +242,14 @@ func TestARequestKeepsItsHookWhenTheTableChanges(t *testing.T) {
 		<-changed
 		return okay(head, c, r)
 	})
-	named := filter.Feature{Name: "test", Build: func(rule *routetable.Rule) (filter.Filter, error) {
-		return filter.Func(func(*exchange.Exchange) (*filter.Response, filter.Hook) {
+	named := feature.Feature{Name: "test", Build: func(rule *routetable.Rule) (feature.Filter, error) {
+		return feature.Func(func(*exchange.Exchange) (*feature.Response, feature.Hook) {
 			return nil, hook{finish: func(err error) { finished <- fmt.Sprint(rule.Name, " ", err) }}
 		}), nil
 	}}
 	spec := toUpstream(up.addr)
 	spec.Routes[0].Name = "old"
-	g := startGateway(t, dataplane.Config{Features: []filter.Feature{named}}, spec)
+	g := startGateway(t, dataplane.Config{Features: []feature.Feature{named}}, spec)
 	c := g.dial(t).send("GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
 	<-arrived
 	g.publish(t, toUpstream(nobodyListens))
@@ -259,12 +261,12 @@ func TestARequestKeepsItsHookWhenTheTableChanges(t *testing.T) {
 
 func TestARouteWhoseAuthenticationCannotBeBuiltGets503(t *testing.T) {
 	t.Parallel()
-	broken := filter.Feature{Name: "broken", BuildAuth: func(*routetable.Rule, *routetable.Auth) (filter.AuthMethod, error) {
+	broken := feature.Feature{Name: "broken", BuildAuth: func(*routetable.Rule, *routetable.Auth) (feature.AuthMethod, error) {
 		return nil, errors.New("the key is missing")
 	}}
 	spec := toUpstream(startRecorder(t, okay).addr)
 	spec.Routes[0].Auth = []routetable.Auth{{APIKey: &routetable.APIKey{}}}
-	g := startGateway(t, dataplane.Config{Features: []filter.Feature{broken}}, spec)
+	g := startGateway(t, dataplane.Config{Features: []feature.Feature{broken}}, spec)
 	if status, _, body := fetchFrom(t, g, "HTTP/1.1", "GET", "/"); status != 503 || !strings.Contains(body, "the key is missing") {
 		t.Errorf("got %d %s, want 503 with the cause", status, body)
 	}

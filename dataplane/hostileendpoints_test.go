@@ -15,7 +15,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
-	"github.com/meshgw/meshgw/internal/testing/pki"
+	"github.com/meshgw/meshgw/test/pki"
 )
 
 // hostileHTTP1 are endpoints that speak HTTP/1.1, or do not.

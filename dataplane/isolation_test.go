@@ -11,12 +11,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/edgetls"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/dataplane/socket/edgetls"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 func specOfText(t *testing.T, format string, args ...any) *routetable.Spec {

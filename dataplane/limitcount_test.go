@@ -12,8 +12,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 func TestGRPCCallsCountByTheirOwnStatus(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/grpctest"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/grpctest"
 )
 
 // A laggingConn gets all its data late, as over a long distance.

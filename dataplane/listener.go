@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/internal/pacing"
 	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/internal/sched"
 )
 
 func remoteIP(c net.Conn) netip.Addr {
@@ -72,7 +72,7 @@ func (s *Server) Serve(ctx context.Context, lns ...Listener) error {
 	s.pauses.Start(time.Now())
 	if slices.ContainsFunc(lns, isSocket) {
 		socket.PrepareDescriptors()
-		s.clients.pacer = pacing.New(&s.load.Inflight)
+		s.clients.pacer = sched.NewPacer(&s.load.Inflight)
 		defer s.clients.pacer.Close()
 		s.clients.idle = socket.NewIdlePoller()
 		if s.clients.idle != nil {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/http2"
+	"github.com/meshgw/meshgw/dataplane/protocol/http2"
 )
 
 func TestAStalledLinkIsClosedLaterThanAStalledClient(t *testing.T) {

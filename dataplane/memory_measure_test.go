@@ -15,13 +15,13 @@ import (
 	"weak"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/internal/budget"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/socket"
-	"github.com/meshgw/meshgw/internal/filter"
-	"github.com/meshgw/meshgw/internal/testing/needs"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/needs"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // limitMemory lets the process use room more bytes than it does now, and returns the limit. The limit applies to the
@@ -40,14 +40,14 @@ func TestAFeatureThatAllocatesWithoutTellingTheBudgetCausesRejectionsBelowTheLim
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		var kept [][]byte
-		hoarder := filter.Feature{Name: "hoarder", Build: func(*routetable.Rule) (filter.Filter, error) {
+		hoarder := feature.Feature{Name: "hoarder", Build: func(*routetable.Rule) (feature.Filter, error) {
 			return onRequest(func() {
 				mu.Lock()
 				defer mu.Unlock()
 				kept = append(kept, make([]byte, 1<<20))
 			}), nil
 		}}
-		g := startVirtual(t, dataplane.Config{Features: []filter.Feature{hoarder}}, toUpstream(nobodyListens), func(http.ResponseWriter, *http.Request) {})
+		g := startVirtual(t, dataplane.Config{Features: []feature.Feature{hoarder}}, toUpstream(nobodyListens), func(http.ResponseWriter, *http.Request) {})
 		client := g.client("HTTP/1.1")
 		served := 0
 		for ; served < 200 && statusOf(t, client, "/") == 200; served++ {
@@ -70,7 +70,7 @@ func TestAFeatureThatAllocatesWithoutTellingTheBudgetCausesRejectionsBelowTheLim
 // onRequest is a filter that calls a function for each request.
 type onRequest func()
 
-func (call onRequest) Request(*exchange.Exchange) (*filter.Response, filter.Hook) {
+func (call onRequest) Request(*exchange.Exchange) (*feature.Response, feature.Hook) {
 	call()
 	return nil, nil
 }
@@ -167,15 +167,15 @@ func TestIdleConnectionsToEndpointsAreFreed(t *testing.T) {
 				dialed = append(dialed, weak.Make(tracked))
 				return tracked, err
 			}
-			ballast := filter.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *filter.Response {
+			ballast := feature.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *feature.Response {
 				if string(x.Path) == "/ballast" {
 					x.Memory.Add(size / 100 * percent)
 					time.Sleep(after)
-					return &filter.Response{Status: 200}
+					return &feature.Response{Status: 200}
 				}
 				return nil
 			}}
-			g := n.startGateway(dataplane.Config{MemoryBudget: size, Dial: dial, Features: []filter.Feature{ballast}}, toUpstream(ln.Addr().String()))
+			g := n.startGateway(dataplane.Config{MemoryBudget: size, Dial: dial, Features: []feature.Feature{ballast}}, toUpstream(ln.Addr().String()))
 			transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 				return n.dial(ctx, network, g.addr)
 			}}

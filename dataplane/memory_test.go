@@ -14,10 +14,10 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/internal/filter"
-	"github.com/meshgw/meshgw/internal/testing/needs"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	filter "github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/needs"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 func statusOf(t *testing.T, c *http.Client, path string) int {

@@ -3,9 +3,8 @@ package dataplane
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/auth"
-	"github.com/meshgw/meshgw/internal/filter"
-	"github.com/meshgw/meshgw/internal/filter/bounded"
+	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/internal/auth"
 )
 
 const (
@@ -15,10 +14,10 @@ const (
 )
 
 // tokenCache implements auth.TokenCache for the JWTs of all issuers. It counts against the memory budget.
-type tokenCache struct{ *bounded.Cache[*auth.Token] }
+type tokenCache struct{ *feature.Cache[*auth.Token] }
 
-func newTokenCache(p filter.Proxy) tokenCache {
-	return tokenCache{bounded.NewUpTo[*auth.Token](&filter.Host{Proxy: p}, tokenCacheShare, maxTokenCache)}
+func newTokenCache(p feature.Proxy) tokenCache {
+	return tokenCache{feature.NewCacheUpTo[*auth.Token](&feature.Host{Proxy: p}, tokenCacheShare, maxTokenCache)}
 }
 
 // Get also returns an expired token until it is swept, so that rejecting it again takes no verification.

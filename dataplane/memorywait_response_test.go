@@ -11,20 +11,20 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/dataplane/feature"
 )
 
 // startShortOfMemory starts a gateway on which a request for /ballast leaves room for small requests, but not for
 // streamed responses. The endpoint responds to /page with the size and the framing in the query.
 func startShortOfMemory(t *testing.T) *virtualGateway {
 	t.Helper()
-	ballast := filter.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *filter.Response {
+	ballast := feature.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *feature.Response {
 		if string(x.Path) == "/ballast" {
 			time.AfterFunc(time.Millisecond, func() { x.Memory.Add(810 << 20) })
 		}
 		return nil
 	}}
-	cfg := dataplane.Config{MemoryBudget: 1000 << 20, Features: []filter.Feature{ballast}}
+	cfg := dataplane.Config{MemoryBudget: 1000 << 20, Features: []feature.Feature{ballast}}
 	return startVirtual(t, cfg, toUpstream(nobodyListens), func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/ballast" {
 			io.Copy(io.Discard, r.Body)

@@ -13,21 +13,21 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/internal/filter"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // withBallast returns a configuration with a budget of 100 MiB, of which a request for /ballast holds 93 MiB
 // while it waits for the endpoint.
 func withBallast() dataplane.Config {
-	ballast := filter.Feature{Name: "ballast", Build: func(*routetable.Rule) (filter.Filter, error) { return ballastFilter{}, nil }}
-	return dataplane.Config{MemoryBudget: 100 << 20, Features: []filter.Feature{ballast}}
+	ballast := feature.Feature{Name: "ballast", Build: func(*routetable.Rule) (feature.Filter, error) { return ballastFilter{}, nil }}
+	return dataplane.Config{MemoryBudget: 100 << 20, Features: []feature.Feature{ballast}}
 }
 
 type ballastFilter struct{}
 
-func (ballastFilter) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
+func (ballastFilter) Request(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 	if string(x.Path) == "/ballast" {
 		go func() {
 			time.Sleep(time.Millisecond)

@@ -6,8 +6,8 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // The first record is valid for an hour, so only the frequent lookups during a start find the changes. Its address

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/edgetls"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/dataplane/socket/edgetls"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // Most of what an idle connection costs is the stack of its goroutine.

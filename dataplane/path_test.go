@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/meshgw/meshgw/dataplane"
-	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
 	"github.com/meshgw/meshgw/routetable"
+	_ "github.com/meshgw/meshgw/test/fixedseed"
 )
 
 func TestPathsReachTheEndpointAsTheyCame(t *testing.T) {

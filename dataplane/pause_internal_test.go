@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/testing/meshtest"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/meshtest"
 )
 
 // A client that is gone gets no answer after a long standstill, which would be worked

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/telemetry"
 )
 
 func TestTheReadyRouteFollowsADrain(t *testing.T) {

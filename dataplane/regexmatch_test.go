@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 func TestARegularExpressionMustMatchTheWholeValue(t *testing.T) {

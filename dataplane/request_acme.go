@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
 const challengePath = "/.well-known/acme-challenge/"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/pause"
+	"github.com/meshgw/meshgw/internal/sched/pause"
 )
 
 // bodyPace measures how fast a client sends a request body. Only the time in which the node waits for the

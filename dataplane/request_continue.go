@@ -3,9 +3,9 @@ package dataplane
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/http2"
-	"github.com/meshgw/meshgw/dataplane/internal/downstream"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/protocol/http2"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
 // h1WithheldBody is the forward.WithheldBody of HTTP/1.1.
@@ -46,7 +46,7 @@ func (b *h1WithheldBody) AwaitBody(d time.Duration) bool {
 func (b *h1WithheldBody) HasArrived() bool { return b.h1.in.Buffered() > 0 }
 
 // WithheldBody implements downstream.HTTP.
-func (f *downstreamH1) WithheldBody() downstream.WithheldBody {
+func (f *downstreamH1) WithheldBody() exchange.WithheldBody {
 	if f.x.Length == message.Chunked {
 		f.chunks.reset(f.in)
 	}
@@ -55,7 +55,7 @@ func (f *downstreamH1) WithheldBody() downstream.WithheldBody {
 }
 
 // WithheldBody implements downstream.HTTP.
-func (f *downstreamH2) WithheldBody() downstream.WithheldBody { return &f.body }
+func (f *downstreamH2) WithheldBody() exchange.WithheldBody { return &f.body }
 
 // SendContinue implements forward.ContinueSender.
 func (b *h2Body) SendContinue() error {

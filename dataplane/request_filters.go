@@ -5,19 +5,19 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/problem"
-	"github.com/meshgw/meshgw/internal/features/errorpages"
-	"github.com/meshgw/meshgw/internal/features/gather"
-	"github.com/meshgw/meshgw/internal/features/ratelimits"
-	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature/errorpages"
+	"github.com/meshgw/meshgw/dataplane/feature/gather"
+	"github.com/meshgw/meshgw/dataplane/feature/ratelimits"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // features are the features of a Server, in the order in which they run.
 type features struct {
-	all          []filter.Feature
-	interceptors []func(*exchange.Exchange) *filter.Response
-	checkURL     filter.Func // the filter of rules with a URL template
+	all          []feature.Feature
+	interceptors []func(*exchange.Exchange) *feature.Response
+	checkURL     feature.Func // the filter of rules with a URL template
 }
 
 // initFeatures takes the features from the configuration.
@@ -25,8 +25,8 @@ func (s *Server) initFeatures() {
 	s.features.checkURL = s.checkURL
 	s.features.all = s.cfg.Features
 	if s.features.all == nil {
-		host := &filter.Host{Proxy: s.Proxy()}
-		s.features.all = []filter.Feature{errorpages.New(host), ratelimits.New(host), gather.New(host)}
+		host := &feature.Host{Proxy: s.Proxy()}
+		s.features.all = []feature.Feature{errorpages.New(host), ratelimits.New(host), gather.New(host)}
 	}
 	for _, f := range s.features.all {
 		if f.Intercept != nil {
@@ -40,7 +40,7 @@ func (s *Server) initFeatures() {
 
 // build returns the value of live.Rule.Filters for a rule.
 func (fs *features) build(r *routetable.Rule) (any, error) {
-	var chain []filter.Filter
+	var chain []feature.Filter
 	if r.HasURLTemplate() {
 		chain = append(chain, fs.checkURL)
 	}
@@ -57,7 +57,7 @@ func (fs *features) build(r *routetable.Rule) (any, error) {
 		}
 	}
 	if len(r.Targets)+len(r.Answers) == 0 && r.Respond == nil && r.Redirect == nil {
-		chain = append(chain, filter.Func(rejectUnanswered))
+		chain = append(chain, feature.Func(rejectUnanswered))
 	}
 	if chain == nil {
 		return nil, nil
@@ -67,7 +67,7 @@ func (fs *features) build(r *routetable.Rule) (any, error) {
 
 // checkURL rejects a request for which the rule's rewrite or redirect makes no usable URL. It is a filter, because the
 // values of placeholders are known only after authentication.
-func (s *Server) checkURL(x *exchange.Exchange) (*filter.Response, filter.Hook) {
+func (s *Server) checkURL(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 	origin := s.headers.Origin(x)
 	switch err := x.Rule.CheckURL(origin); {
 	case err != nil:
@@ -86,7 +86,7 @@ func (s *Server) checkURL(x *exchange.Exchange) (*filter.Response, filter.Hook) 
 
 // rejectUnanswered is the last filter of a route whose action is a feature. Such a route has no upstream
 // to which a request could pass.
-func rejectUnanswered(x *exchange.Exchange) (*filter.Response, filter.Hook) {
+func rejectUnanswered(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 	x.Result.Reject(problem.Error{
 		Code:   problem.NoHealthyUpstream,
 		Detail: "No feature of this gateway answers the route.",
@@ -113,9 +113,9 @@ func (fs *features) buildAuth(r *routetable.Rule, a *routetable.Auth) (method an
 
 // filterAndForward is Forwarder.Forward for a rule with filters. It returns false if the request is
 // rejected, or if a feature has made the response own.
-func (s *Server) filterAndForward(x *exchange.Exchange) (ok bool, own *filter.Response) {
-	var hooks []filter.Hook
-	for _, f := range x.Rule.Filters.([]filter.Filter) {
+func (s *Server) filterAndForward(x *exchange.Exchange) (ok bool, own *feature.Response) {
+	var hooks []feature.Hook
+	for _, f := range x.Rule.Filters.([]feature.Filter) {
 		own, hook := f.Request(x)
 		if hook != nil {
 			hooks = append(hooks, hook)
@@ -136,7 +136,7 @@ func (s *Server) filterAndForward(x *exchange.Exchange) (ok bool, own *filter.Re
 
 // runResponseHooks shows the hooks the upstream's response, or the error of forwarding. Its results are
 // those of filterAndForward.
-func runResponseHooks(x *exchange.Exchange, hooks []filter.Hook) (ok bool, own *filter.Response) {
+func runResponseHooks(x *exchange.Exchange, hooks []feature.Hook) (ok bool, own *feature.Response) {
 	failure := x.Result.Problem
 	body := x.Attempt.Body
 	for _, h := range slices.Backward(hooks) {
@@ -150,29 +150,29 @@ func runResponseHooks(x *exchange.Exchange, hooks []filter.Hook) (ok bool, own *
 		}
 	}
 	if length := x.Attempt.Response.Length; failure == nil && length >= 0 && x.Attempt.Body != body {
-		x.Attempt.Body = filter.CheckLength(x.Attempt.Body, length)
+		x.Attempt.Body = feature.CheckLength(x.Attempt.Body, length)
 	}
 	return failure == nil, nil
 }
 
 // salvage lets the hooks read the rest of a response that the client will not receive.
 func salvage(x *exchange.Exchange) {
-	hooks, _ := x.Hooks.([]filter.Hook)
+	hooks, _ := x.Hooks.([]feature.Hook)
 	for _, h := range hooks {
-		if salvager, ok := h.(filter.Salvager); ok {
+		if salvager, ok := h.(feature.Salvager); ok {
 			salvager.Salvage(x)
 		}
 	}
 }
 
 func finishHooks(x *exchange.Exchange, err error) {
-	for _, h := range slices.Backward(x.Hooks.([]filter.Hook)) {
+	for _, h := range slices.Backward(x.Hooks.([]feature.Hook)) {
 		h.Finish(x, err)
 	}
 }
 
 // Proxy returns what the features of a node can ask of the Server.
-func (s *Server) Proxy() filter.Proxy { return proxy{s} }
+func (s *Server) Proxy() feature.Proxy { return proxy{s} }
 
 // proxy implements filter.Proxy.
 type proxy struct{ server *Server }
@@ -195,7 +195,7 @@ func (p proxy) AvoidRegions(isDrained func(region, upstream string) bool) {
 	p.server.regions.AvoidRegions(isDrained)
 }
 
-func (p proxy) Limiter() filter.Limiter { return p.server.cfg.Limiter }
+func (p proxy) Limiter() feature.Limiter { return p.server.cfg.Limiter }
 
 func (p proxy) MemoryBudget() int64 { return p.server.load.Memory.Limit() }
 

@@ -6,20 +6,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/forward"
-	"github.com/meshgw/meshgw/dataplane/http2"
-	"github.com/meshgw/meshgw/dataplane/internal/downstream"
+	"github.com/meshgw/meshgw/dataplane/protocol/http2"
+	"github.com/meshgw/meshgw/dataplane/step/forward"
+
 	"github.com/meshgw/meshgw/failover"
 )
 
 // The steps of a request find these interfaces by type assertions, which would silently skip an incomplete protocol.
 var (
-	_ downstream.HTTP        = (*downstreamH1)(nil)
-	_ downstream.HTTP        = (*downstreamH2)(nil)
-	_ downstream.HTTP        = (*downstreamH3)(nil)
-	_ exchange.TCPDownstream = (*downstreamTCP)(nil)
-	_ forward.WithheldBody   = downstream.WithheldBody(nil)
-	_ forward.ContinueSender = downstream.WithheldBody(nil)
+	_ exchange.HTTPDownstream = (*downstreamH1)(nil)
+	_ exchange.HTTPDownstream = (*downstreamH2)(nil)
+	_ exchange.HTTPDownstream = (*downstreamH3)(nil)
+	_ exchange.TCPDownstream  = (*downstreamTCP)(nil)
+	_ forward.WithheldBody    = exchange.WithheldBody(nil)
+	_ forward.ContinueSender  = exchange.WithheldBody(nil)
 )
 
 // protocol is a version of HTTP that clients speak.
@@ -29,7 +29,7 @@ type protocol struct {
 }
 
 // begin starts the exchange of a request that has arrived over p. x.Link must be set.
-func (p *protocol) begin(x *exchange.Exchange, client downstream.HTTP, disconnect *exchange.DisconnectWatcher) {
+func (p *protocol) begin(x *exchange.Exchange, client exchange.HTTPDownstream, disconnect *exchange.DisconnectWatcher) {
 	x.Downstream = client
 	x.Disconnect = disconnect
 	x.Protocol = p.name

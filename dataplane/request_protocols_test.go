@@ -22,11 +22,11 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/testing/h3client"
-	"github.com/meshgw/meshgw/internal/testing/pki"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable/routefile"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/test/h3client"
+	"github.com/meshgw/meshgw/test/pki"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // The tests in this file run over every version of HTTP. Add a row to protocolRequests for whatever all versions must do.

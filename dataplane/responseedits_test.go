@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/features/cache"
-	"github.com/meshgw/meshgw/internal/features/errorpages"
-	"github.com/meshgw/meshgw/internal/filter"
-	"github.com/meshgw/meshgw/internal/testing/proxytest"
+	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature/cache"
+	"github.com/meshgw/meshgw/dataplane/feature/errorpages"
+	"github.com/meshgw/meshgw/test/proxytest"
 )
 
 // startScripted starts a gateway with a route file. Its service responds with the status in the last segment of the path,
@@ -29,7 +29,7 @@ func startScripted(t *testing.T, routes string) *proxytest.Gateway {
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, strings.Repeat("text ", 300))
 	})
-	newCache := func(host *filter.Host) filter.Feature { return cache.New(host, 1<<20) }
+	newCache := func(host *feature.Host) feature.Feature { return cache.New(host, 1<<20) }
 	return proxytest.Start(t, proxytest.Config{Routes: routes, Service: service}, errorpages.New, newCache)
 }
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/meshtest"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/meshtest"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/edgetls"
+	"github.com/meshgw/meshgw/dataplane/socket/edgetls"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -10,26 +10,26 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/dataplane/admit"
-	"github.com/meshgw/meshgw/dataplane/dial"
-	"github.com/meshgw/meshgw/dataplane/discovery"
-	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/forward"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/headers"
-	"github.com/meshgw/meshgw/dataplane/internal/budget"
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/dataplane/match"
 	"github.com/meshgw/meshgw/dataplane/metrics"
-	"github.com/meshgw/meshgw/dataplane/pause"
-	"github.com/meshgw/meshgw/dataplane/respond"
 	"github.com/meshgw/meshgw/dataplane/socket"
-	"github.com/meshgw/meshgw/dataplane/tunnel"
+	"github.com/meshgw/meshgw/dataplane/step/admit"
+	"github.com/meshgw/meshgw/dataplane/step/forward"
+	"github.com/meshgw/meshgw/dataplane/step/match"
+	"github.com/meshgw/meshgw/dataplane/step/respond"
+	"github.com/meshgw/meshgw/dataplane/tcpproxy"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/dataplane/upstream/dial"
+	"github.com/meshgw/meshgw/dataplane/upstream/discovery"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/internal/sched/pause"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/telemetry"
 )
 
 // Server is the data plane of one node. It is safe for concurrent use; Serve may be called once. It
@@ -74,7 +74,7 @@ type Server struct {
 	clients         clientConns
 	added           addedListeners
 	evictor         *evictor
-	tunnels         tunnel.Registry
+	tunnels         tcpproxy.Tunnels
 	unroutedTraffic *telemetry.Series // requests without a route
 	upstreamConns   upstream.Registry
 	meter           *budget.Meter // nil if memory is not measured
@@ -270,7 +270,7 @@ func (s *Server) handle(x *exchange.Exchange) {
 // matchAndAdmit identifies the client, matches the route and checks whether the request is allowed.
 // For a request that another gateway has forwarded, that gateway has done so. intercepted is the
 // response of a feature that has answered before a route was matched.
-func (s *Server) matchAndAdmit(x *exchange.Exchange) (entered bool, intercepted *filter.Response) {
+func (s *Server) matchAndAdmit(x *exchange.Exchange) (entered bool, intercepted *feature.Response) {
 	identity := &s.settings.Load().identity
 	if x.Link {
 		return identity.IdentifyLinked(x) && s.matcher.MatchLinked(x) && s.load.HasCapacity(x), nil

@@ -12,15 +12,15 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/meshgw/meshgw/auth"
-	"github.com/meshgw/meshgw/dataplane/admit"
-	"github.com/meshgw/meshgw/dataplane/discovery"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/dataplane/observe"
+	"github.com/meshgw/meshgw/dataplane/step/admit"
+	"github.com/meshgw/meshgw/dataplane/step/observe"
+	"github.com/meshgw/meshgw/dataplane/upstream/discovery"
+	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/internal/files"
-	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/quota"
-	"github.com/meshgw/meshgw/telemetry"
 )
 
 // Config configures a Server. Zero fields get the defaults named here.
@@ -112,7 +112,7 @@ type Config struct {
 
 	// Features are the features of the node, in the order in which they run. If it is nil, the Server
 	// has the route actions gather and rate_limits.
-	Features []filter.Feature
+	Features []feature.Feature
 
 	// Now is the clock for the expiry of tokens and certificates; nil = time.Now.
 	Now func() time.Time

@@ -3,7 +3,7 @@ package dataplane
 import (
 	"net/netip"
 
-	"github.com/meshgw/meshgw/dataplane/dial"
+	"github.com/meshgw/meshgw/dataplane/upstream/dial"
 )
 
 // IsForbiddenAddr reports whether ip is an address that no request may be sent to, such as

@@ -3,8 +3,8 @@ package dataplane
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/sched/pause"
 )
 
 // watch does the periodic work until stop is closed: it keeps the state of endpoints up to

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/meshgw/meshgw/dataplane/internal/budget"
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/dataplane/match"
+	"github.com/meshgw/meshgw/dataplane/step/match"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -1,9 +1,9 @@
 package dataplane
 
 import (
-	"github.com/meshgw/meshgw/dataplane/ids"
-	"github.com/meshgw/meshgw/dataplane/match"
-	"github.com/meshgw/meshgw/dataplane/observe"
+	"github.com/meshgw/meshgw/dataplane/protocol/ids"
+	"github.com/meshgw/meshgw/dataplane/step/match"
+	"github.com/meshgw/meshgw/dataplane/step/observe"
 )
 
 // settings are what Reconfigure replaces while requests are served. They are immutable.

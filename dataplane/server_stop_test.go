@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // A request that never ends uses up the whole drain, so the clients in the listener's queue are accepted at its very end.

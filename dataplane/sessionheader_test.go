@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/needs"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/needs"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // serveSessions runs a server that issues the session id "id.NAME" and echoes it later. It answers with its name and

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 
 	"github.com/meshgw/meshgw/routetable"
 )

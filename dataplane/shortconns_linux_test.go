@@ -13,7 +13,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/socket"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 func TestAStoppingNodeServesAClientThatHasConnectedButNotSent(t *testing.T) {

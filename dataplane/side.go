@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/httpspec/urlquery"
+
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -109,7 +109,7 @@ func (p *subrequest) keepQueryKeys(from *exchange.Exchange) {
 	if !table.HasQueryKeys() || bytes.Equal(x.Query, from.Query) {
 		return
 	}
-	_, keys := urlquery.Split(from.Query, table.IsQueryKey)
+	_, keys := message.SplitQuery(from.Query, table.IsQueryKey)
 	if len(keys) > 0 && len(x.QueryKeys) > 0 {
 		x.QueryKeys = append(x.QueryKeys, '&')
 	}
@@ -135,7 +135,7 @@ func withholdQueryKeys(from *exchange.Exchange, parts []*subrequest) {
 			reads := func(rule *routetable.Rule) bool { return rule != nil && rule.IsQueryKey(name) }
 			return !reads(rules[i]) && slices.ContainsFunc(rules, reads)
 		}
-		if query, keys := urlquery.Split(x.Query, isForeignKey); keys != nil {
+		if query, keys := message.SplitQuery(x.Query, isForeignKey); keys != nil {
 			x.Query = query
 			x.HasQuery = len(query) > 0
 		}

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/forward"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/step/forward"
 )
 
 // backgroundTimeout bounds the waits of a request that has no client, which could otherwise end it by leaving.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
 // adoptCookies gives the client of x the cookies that the gateway has issued for a subrequest. A login that the

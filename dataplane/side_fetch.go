@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/credentials"
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/internal/credentials"
-	"github.com/meshgw/meshgw/internal/filter"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -34,7 +34,7 @@ func (p proxy) AppendRewritten(b []byte, x *exchange.Exchange) []byte {
 }
 
 // Fetch implements filter.Proxy.
-func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.HeaderEdit) *filter.Response {
+func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.HeaderEdit) *feature.Response {
 	u := from.Table.UpstreamByName[upstream]
 	if u == nil || u.Protocol == routetable.TCP {
 		return nil
@@ -59,7 +59,7 @@ func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.
 	}
 	x.ReplacedHeaders = live.ReplacedGatewayHeaders(rule.RequestHeaders)
 
-	var response *filter.Response
+	var response *feature.Response
 	sub.forward(func(x *exchange.Exchange) (err error) {
 		if x.Result.Problem == nil {
 			response, err = readFetched(x)
@@ -100,11 +100,11 @@ func (p proxy) expand(x *exchange.Exchange, edit *routetable.HeaderEdit) *routet
 }
 
 // readFetched copies the response of an endpoint. It returns nil for an error of another gateway.
-func readFetched(x *exchange.Exchange) (*filter.Response, error) {
+func readFetched(x *exchange.Exchange) (*feature.Response, error) {
 	if x.IsErrorOfGateway() {
 		return nil, nil // the connection is in order
 	}
-	r := &filter.Response{Status: x.Attempt.Response.Status, Fields: cloneFields(x.Attempt.Response.Fields)}
+	r := &feature.Response{Status: x.Attempt.Response.Status, Fields: cloneFields(x.Attempt.Response.Fields)}
 	if body, ok := x.Attempt.Body.Whole(); ok {
 		r.Body = slices.Clone(body)
 		return r, nil

@@ -5,21 +5,21 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/admit"
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/dataplane/match"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/step/admit"
+	"github.com/meshgw/meshgw/dataplane/step/match"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/filter"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/internal/telemetry"
 )
 
 // Subrequests implements filter.Proxy.
-func (p proxy) Subrequests(x *exchange.Exchange, requests []filter.Subrequest) bool {
+func (p proxy) Subrequests(x *exchange.Exchange, requests []feature.Subrequest) bool {
 	if !x.Memory.Take(int64(len(requests))*(subrequestCost+requestCost), x.Priority) {
-		return filter.RejectOutOfMemory(x)
+		return feature.RejectOutOfMemory(x)
 	}
 	subs := make([]*subrequest, len(requests))
 	done := make(chan struct{})

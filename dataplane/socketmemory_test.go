@@ -3,9 +3,9 @@ package dataplane_test
 import (
 	"testing"
 
-	"github.com/meshgw/meshgw/dataplane/admit"
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/internal/budget"
+	"github.com/meshgw/meshgw/dataplane/step/admit"
 	"github.com/meshgw/meshgw/failover"
 )
 

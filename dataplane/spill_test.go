@@ -13,8 +13,8 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/state/endpointset"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/endpointset"
 )
 
 // A smallService answers twenty requests a second with its name, and has a queue without a bound.

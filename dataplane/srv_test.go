@@ -14,8 +14,8 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 const srvName = "_http._tcp.orders.test."

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/limitwaits"
-	"github.com/meshgw/meshgw/internal/sched/background"
+	"github.com/meshgw/meshgw/internal/sched"
+	"github.com/meshgw/meshgw/internal/telemetry/limitwaits"
 )
 
 // Load is the current load of a Server.
@@ -125,7 +125,7 @@ func (s *Server) EachEndpoint(visit func(upstream, region string, e *failover.En
 	if table.Trial != nil {
 		upstreams = slices.Concat(upstreams, table.Trial.Live.Upstreams)
 	}
-	for u := range background.InSteps(upstreams) {
+	for u := range sched.InSteps(upstreams) {
 		for _, e := range u.Endpoints {
 			visit(u.Name, e.Address.Region, e.State)
 		}
@@ -186,7 +186,7 @@ func (s *Server) regionSplit(u *live.Upstream, now time.Time) RegionSplit {
 func (s *Server) EachUpstream(yield func(RegionSplit, []UpstreamStatus) bool) {
 	var endpoints []UpstreamStatus
 	now := time.Now()
-	for u := range background.InSteps(s.table.Load().Upstreams) {
+	for u := range sched.InSteps(s.table.Load().Upstreams) {
 		split := s.regionSplit(u, now)
 		endpoints = appendStatuses(endpoints[:0], u, now, s.regions.Mesh.Load().LostRegions)
 		if !yield(split, endpoints) {

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 var meshSecret = quota.Secret{1, 2, 3}

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 func TestChunksAreSentOnAsTheyCome(t *testing.T) {

@@ -14,13 +14,13 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/forward"
-	"github.com/meshgw/meshgw/dataplane/internal/tcpproxy"
-	"github.com/meshgw/meshgw/dataplane/link"
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/protocol/link"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/dataplane/step/forward"
+	"github.com/meshgw/meshgw/dataplane/tcpproxy"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
 )

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/internal/budget"
-	"github.com/meshgw/meshgw/dataplane/internal/statuscount"
-	"github.com/meshgw/meshgw/dataplane/internal/tcpproxy"
 	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/live/statuscount"
+	"github.com/meshgw/meshgw/dataplane/tcpproxy"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/quota"
-	"github.com/meshgw/meshgw/telemetry"
 )
 
 // openTCP is what Server.finish needs from the exchange of a TCP connection. Most of an exchange is about HTTP, so it

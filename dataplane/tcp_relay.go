@@ -8,14 +8,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/internal/tcpproxy"
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/dataplane/tcpproxy"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
 )

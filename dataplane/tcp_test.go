@@ -19,14 +19,14 @@ import (
 	"weak"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/proxyproto"
-	"github.com/meshgw/meshgw/internal/testing/needs"
-	"github.com/meshgw/meshgw/internal/testing/pki"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
+	"github.com/meshgw/meshgw/dataplane/protocol/proxyproto"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/test/needs"
+	"github.com/meshgw/meshgw/test/pki"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 // startTCPEndpoint calls serve for each connection, and then closes the connection.

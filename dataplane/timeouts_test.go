@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/needs"
-	"github.com/meshgw/meshgw/internal/testing/poll"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/needs"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // virtualGateway is a gateway and its endpoint, connected in memory, for tests in virtual time.

@@ -3,7 +3,7 @@ package dataplane
 import (
 	"crypto/tls"
 
-	"github.com/meshgw/meshgw/dataplane/internal/bulk"
+	"github.com/meshgw/meshgw/dataplane/socket/bulk"
 )
 
 // maxRecord is the most data that a TLS record holds, in bytes.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/auth"
-	"github.com/meshgw/meshgw/internal/certs/revocation"
+	"github.com/meshgw/meshgw/internal/auth"
+	"github.com/meshgw/meshgw/internal/pemfile"
 )
 
 // clientCertificate returns the verified certificate of a client; nil if it presented none.
@@ -46,7 +46,7 @@ func (s *Server) RecheckClientCertificates() {
 // warnOfRevocationList logs, at most once a minute, that a handshake has failed for lack of a current revocation list.
 // Unlike other failed handshakes, this one needs the operator.
 func (s *Server) warnOfRevocationList(err error) {
-	if !errors.Is(err, revocation.ErrNoCurrentList) {
+	if !errors.Is(err, pemfile.ErrNoCurrentList) {
 		return
 	}
 	now := s.cfg.Now().Unix()

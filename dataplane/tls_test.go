@@ -21,9 +21,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/edgetls"
-	"github.com/meshgw/meshgw/internal/testing/pki"
+	"github.com/meshgw/meshgw/dataplane/socket/edgetls"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/pki"
 )
 
 // writeCertificate writes a certificate for names that signs itself.

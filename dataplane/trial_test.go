@@ -11,11 +11,11 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
-	"github.com/meshgw/meshgw/telemetry"
-	"github.com/meshgw/meshgw/trial"
+	"github.com/meshgw/meshgw/routetable/trial"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 const previewSecret = "0123456789abcdef"

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/pki"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/pki"
 )
 
 // chatty is a server that responds to each request with its path, or the one that a gateway names. To

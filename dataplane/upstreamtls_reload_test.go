@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/pki"
-	"github.com/meshgw/meshgw/internal/testing/proxytest"
+	"github.com/meshgw/meshgw/test/pki"
+	"github.com/meshgw/meshgw/test/proxytest"
 )
 
 func TestAReloadReadsTheTLSFilesOfUpstreamsAgain(t *testing.T) {

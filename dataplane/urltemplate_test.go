@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/features/cache"
-	"github.com/meshgw/meshgw/internal/filter"
-	"github.com/meshgw/meshgw/internal/testing/proxytest"
+	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature/cache"
+	"github.com/meshgw/meshgw/test/proxytest"
 )
 
 // startRewriting starts a gateway with one route, whose service responds with the host, target and Destination that it got.
@@ -80,7 +80,7 @@ func TestATemplateAlsoAppliesToTheDestinationOfAMove(t *testing.T) {
 
 func TestTheCacheKeepsRewrittenURLsApart(t *testing.T) {
 	t.Parallel()
-	withCache := func(host *filter.Host) filter.Feature { return cache.New(host, 1<<20) }
+	withCache := func(host *feature.Host) feature.Feature { return cache.New(host, 1<<20) }
 	gateway := startRewriting(t, `upstream: app, cache: {}, rewrite: {query: "org=${request.header.x-org}"}`, withCache)
 	hits := 0
 	for _, org := range []string{"a", "a", "a", "b", "b", "a"} {

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/grpctest"
-	"github.com/meshgw/meshgw/internal/testing/meshtest"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/grpctest"
+	"github.com/meshgw/meshgw/test/meshtest"
 )
 
 // A virtualNet is a network in memory. Unlike sockets, it lets a test run in virtual time.

@@ -3,8 +3,6 @@ package failover
 import (
 	"slices"
 	"strings"
-
-	"github.com/meshgw/meshgw/internal/healthreason"
 )
 
 // NodeReport is what one live node of a region reports on an endpoint.
@@ -80,7 +78,7 @@ func breakersOpen(self string, neverAnswered bool, reports []NodeReport) (reason
 			continue
 		case w.Open:
 			open++
-			reason = healthreason.Reason{Source: healthreason.Breaker, Node: w.ID, Failure: w.Reason}.String()
+			reason = Reason{Source: ByBreaker, Node: w.ID, Failure: w.Reason}.String()
 		}
 		voters++
 	}
@@ -97,7 +95,7 @@ func checksFailed(reports []NodeReport, checkers []string) (reason string, out b
 		reporting++
 		if w.Check == CheckDown {
 			down++
-			reason = healthreason.Reason{Source: healthreason.Check, Node: w.ID, Failure: w.Reason}.String()
+			reason = Reason{Source: ByCheck, Node: w.ID, Failure: w.Reason}.String()
 		}
 	}
 	return reason, down > 0 && down >= min(2, reporting)

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
+	_ "github.com/meshgw/meshgw/test/fixedseed"
 )
 
 // Whoever starts a goroutine waits for it.

@@ -3,7 +3,7 @@ package gossip
 import (
 	"testing"
 
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 )
 
 // trackedState is an ExtendedState, like the secrets.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/meshgw/meshgw/gossip/seeds"
+	"github.com/meshgw/meshgw/gossip/hostaddr"
 	"github.com/meshgw/meshgw/gossip/wire"
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
 )
@@ -47,7 +47,7 @@ type joiner struct {
 	calls   *calls
 
 	joinLock     chan struct{} // a lock: full while Serf joins
-	ownAddrs     seeds.OwnAddrs
+	ownAddrs     hostaddr.OwnAddrs
 	problems     joinProblems
 	warnings     warningLimiter
 	callerChecks callerChecks

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/testing/meshtest"
+	"github.com/meshgw/meshgw/test/meshtest"
 )
 
 // byName starts a node whose one seed is the name of all.

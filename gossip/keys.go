@@ -15,8 +15,8 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 
+	keyfile "github.com/meshgw/meshgw/gossip/keyring" // a test has a function keyring
 	"github.com/meshgw/meshgw/gossip/stream"
-	keyfile "github.com/meshgw/meshgw/internal/state/keyring" // a test has a function keyring
 )
 
 // Errors of InstallKey, UseKey and RemoveKey.

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/gossip/seeds"
+	"github.com/meshgw/meshgw/gossip/hostaddr"
 )
 
 // localNode is what all parts of a Mesh know of their own node: settings, address, keys
@@ -73,9 +73,9 @@ func deref(s *string) string {
 // resolve returns the current addresses of a seed.
 func (n *localNode) resolve(ctx context.Context, seed string) ([]string, error) {
 	if names, ok := n.network.(Resolver); ok {
-		return seeds.Lookup(ctx, names, seed)
+		return hostaddr.LookupSeed(ctx, names, seed)
 	}
-	return seeds.Lookup(ctx, net.DefaultResolver, seed)
+	return hostaddr.LookupSeed(ctx, net.DefaultResolver, seed)
 }
 
 // keyring returns the gossip keys; nil without encryption.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/testing/meshtest"
+	"github.com/meshgw/meshgw/internal/state/crdt"
+	"github.com/meshgw/meshgw/test/meshtest"
 )
 
 // textState is a State of plain values, whatever they mean.

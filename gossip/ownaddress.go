@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/gossip/hostaddr"
-	"github.com/meshgw/meshgw/gossip/seeds"
+
 	"github.com/meshgw/meshgw/gossip/wire"
 )
 
@@ -31,7 +31,7 @@ type ownAddress struct {
 func newOwnAddress(local *localNode, members *membership) *ownAddress {
 	a := &ownAddress{localNode: local, members: members, nics: hostaddr.Interfaces}
 	for _, seed := range local.cfg.Seeds {
-		if addr, ok := seeds.LiteralAddr(seed); ok { // host names are looked up when joining
+		if addr, ok := hostaddr.LiteralAddr(seed); ok { // host names are looked up when joining
 			a.hints.setSeedAddrs(seed, []string{addr})
 		}
 	}

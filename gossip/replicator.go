@@ -14,7 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/gossip/stream"
 	"github.com/meshgw/meshgw/gossip/wire"
-	"github.com/meshgw/meshgw/internal/sched/background"
+	"github.com/meshgw/meshgw/internal/sched"
 )
 
 // replicator keeps the States of this node in sync with their replicas on other nodes. It
@@ -169,7 +169,7 @@ func (rep *replicator) mergeMessage(r *replica, msg wire.Message) {
 // merge applies data from a peer. Rejected data is counted, and logged at a limited rate: a
 // hostile or newer peer can send it without end.
 func (rep *replicator) merge(r *replica, data []byte) error {
-	background.Yield()
+	sched.Yield()
 	err := r.state.Merge(data)
 	if err == nil {
 		return nil
@@ -241,7 +241,7 @@ func (rep *replicator) sendToPeers(r *replica, msg wire.Message, fanout int) {
 			rep.stats.pushesHeld.Add(1)
 			return
 		}
-		background.Yield()
+		sched.Yield()
 		rep.send(peer, encoded)
 	}
 }
@@ -305,7 +305,7 @@ func (rep *replicator) nextBroadcasts(overhead, limit int) (all [][]byte) {
 	}
 	slices.SortFunc(waiting, func(a, b *broadcastQueue) int { return a.NumQueued() - b.NumQueued() })
 	for _, q := range waiting {
-		background.Yield()
+		sched.Yield()
 		for _, msg := range q.GetBroadcasts(overhead, limit) {
 			all = append(all, msg)
 			limit = limit - len(msg) - overhead

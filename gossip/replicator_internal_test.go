@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 
-	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/gossip/wire"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 )
 
 // mapState is a State for tests.

@@ -1,6 +1,6 @@
 package gossip
 
-import "github.com/meshgw/meshgw/internal/state/sealed"
+import sealed "github.com/meshgw/meshgw/gossip/keyring"
 
 // PrimaryKey returns the fingerprint of the key with which this node encrypts; empty without a
 // keyring.

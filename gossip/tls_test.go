@@ -17,7 +17,7 @@ import (
 
 	"github.com/meshgw/meshgw/gossip/stream"
 	"github.com/meshgw/meshgw/gossip/wire"
-	"github.com/meshgw/meshgw/internal/testing/pki"
+	"github.com/meshgw/meshgw/test/pki"
 )
 
 // authority is a CA for tests.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 // Ready reports whether this node should get requests, and why not. It may be called before Run.

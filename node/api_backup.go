@@ -5,14 +5,14 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/backup"
-	"github.com/meshgw/meshgw/internal/filter"
-	"github.com/meshgw/meshgw/internal/state/states"
+	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/routetable/replica"
 )
 
 // backupFeature returns the admin call that saves a backup. It uses the other parts of g only after it has been opened.
-func backupFeature(g *gateway) filter.Feature {
+func backupFeature(g *gateway) feature.Feature {
 	source := &backup.Source{
 		States:     g.states,
 		Keys:       g.mesh,
@@ -21,7 +21,7 @@ func backupFeature(g *gateway) filter.Feature {
 		Unreadable: func() []string { return append(g.self.Dir.UnrecoveredFiles(), g.states.Locked()...) },
 		Last:       g.lastBackup,
 	}
-	return filter.Feature{Name: "backup", Calls: source.Calls()}
+	return feature.Feature{Name: "backup", Calls: source.Calls()}
 }
 
 // describeBackup returns the part of a backup's header that does not depend on the states.
@@ -50,8 +50,8 @@ func (g *gateway) describeBackup() backup.Header {
 }
 
 // snapshotRoutes returns the Row.Snapshot of a route table, which includes its history.
-func snapshotRoutes(store *replica.Store) func() states.Snapshot {
-	return func() states.Snapshot {
-		return states.Snapshot{File: backup.RoutesFile, Data: store.Snapshot(), Count: new(len(store.Table().Rules()))}
+func snapshotRoutes(store *replica.Store) func() saved.Snapshot {
+	return func() saved.Snapshot {
+		return saved.Snapshot{File: backup.RoutesFile, Data: store.Snapshot(), Count: new(len(store.Table().Rules()))}
 	}
 }

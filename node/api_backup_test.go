@@ -19,15 +19,15 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/backup"
-	"github.com/meshgw/meshgw/internal/state/states"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/logs"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/node/backup"
+	"github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // configWithACME returns the settings of a node that has the state of certificates, and whose CA issues none.
-func configWithACME(t *testing.T) config.Config {
+func configWithACME(t *testing.T) settings.Config {
 	t.Helper()
 	authority := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(authority.Close)
@@ -61,7 +61,7 @@ func parseBackup(t *testing.T, file []byte, err error) *backup.Backup {
 }
 
 // restoredConfig restores a backup, and returns the settings of a node that starts with it.
-func restoredConfig(t *testing.T, cfg config.Config, b *backup.Backup, keyring string) config.Config {
+func restoredConfig(t *testing.T, cfg settings.Config, b *backup.Backup, keyring string) settings.Config {
 	t.Helper()
 	restored, err := b.Restore(backup.Target{Dir: cfg.DataDir, Keyring: keyring, Load: LoadSnapshot})
 	if err != nil {
@@ -92,7 +92,7 @@ func TestABackupRestoresEverySavedStateExceptTheKeysOfNodesAndTheRetiredKeys(t *
 		askNode(t, admin+"/v1/features/maintenance/on", `{"host": "marked.test"}`)
 		markers[limitsState] = n.limitState.MeshSecret()
 		for _, row := range encryptedRows(n) {
-			if row.Backup == states.BackedUp {
+			if row.Backup == saved.BackedUp {
 				markers[row.Name] = addEntry(t, n, row, "marked-entry")
 			}
 		}
@@ -177,9 +177,9 @@ func TestADamagedFileThatIsNotReplicatedIsOnlySetAside(t *testing.T) {
 
 func TestAStateThatNoNodeCanLoadIsNeitherSavedNorRestored(t *testing.T) {
 	t.Parallel()
-	table := states.NewTable(false)
-	garbage := func() states.Snapshot { return states.Snapshot{File: "tenants.snapshot", Data: []byte("\xff\xff")} }
-	if err := table.Add(states.Row{Name: tenantsState, Backup: states.BackedUp, Snapshot: garbage}); err != nil {
+	table := saved.NewTable(false)
+	garbage := func() saved.Snapshot { return saved.Snapshot{File: "tenants.snapshot", Data: []byte("\xff\xff")} }
+	if err := table.Add(saved.Row{Name: tenantsState, Backup: saved.BackedUp, Snapshot: garbage}); err != nil {
 		t.Fatal(err)
 	}
 	source := &backup.Source{
@@ -234,7 +234,7 @@ func TestTheTimeOfTheLastBackupOutlastsARestart(t *testing.T) {
 }
 
 // isCompleteAtStart starts and stops a node. An incomplete node has to name the damaged file of the tenants.
-func isCompleteAtStart(t *testing.T, cfg config.Config) bool {
+func isCompleteAtStart(t *testing.T, cfg settings.Config) bool {
 	t.Helper()
 	n := New(cfg, "test", logs.Plain(zerolog.Nop()))
 	ctx, cancel := context.WithCancel(t.Context())
@@ -342,7 +342,7 @@ func TestANodeWithoutACMEKeepsRestoredCertificatesThroughAKeyRotationAndInItsBac
 	restarted := configWithACME(t)
 	restarted.DataDir = plain.DataDir
 	restarted.Gossip.KeyringFile = plain.Gossip.KeyringFile
-	for name, cfg := range map[string]config.Config{
+	for name, cfg := range map[string]settings.Config{
 		"the data directory": restarted,
 		"the later backup":   restoredConfig(t, configWithACME(t), later, plain.Gossip.KeyringFile),
 	} {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/meshgw/meshgw/admin"
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/state/datastate"
+	"github.com/meshgw/meshgw/node/admin"
 )
 
 // AdminCalls returns the table of admin calls, given the rows of package admin. It is for admin.New, which finds it by

@@ -14,11 +14,11 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/enroll"
 	"github.com/meshgw/meshgw/internal/state/datastate"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/logs"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/node/enroll"
+	"github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 const needsFile = "testdata/data-states.txt"
@@ -155,7 +155,7 @@ func startInState(t *testing.T, state datastate.State) *Node {
 }
 
 // startUnready starts a node that runs until the test ends, and does not wait for it to become ready.
-func startUnready(t *testing.T, cfg config.Config) *Node {
+func startUnready(t *testing.T, cfg settings.Config) *Node {
 	t.Helper()
 	n := New(cfg, "test", logs.Plain(zerolog.Nop()))
 	ctx, cancel := context.WithCancel(context.Background())
@@ -191,7 +191,7 @@ func TestARevocationRetiresTheGossipKey(t *testing.T) {
 	})
 }
 
-func readPrimaryKey(t *testing.T, cfg config.Config) []byte {
+func readPrimaryKey(t *testing.T, cfg settings.Config) []byte {
 	t.Helper()
 	keys, err := enroll.ReadKeyring(cfg.Gossip.KeyringFile)
 	if err != nil {

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/doctor"
-	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/node/internal/members"
+	"github.com/meshgw/meshgw/node/doctor"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/calls"
 )
 
 // factsService is called by other nodes: it returns the doctor.Facts of this node.

@@ -14,15 +14,15 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/doctor"
-	"github.com/meshgw/meshgw/internal/limitwaits"
-	"github.com/meshgw/meshgw/node/internal/reach"
-	"github.com/meshgw/meshgw/node/internal/routetrends"
+	"github.com/meshgw/meshgw/internal/telemetry"
+	"github.com/meshgw/meshgw/internal/telemetry/limitwaits"
+	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/machine"
+	"github.com/meshgw/meshgw/node/members/reach"
+	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/node/routes/routetrends"
 	"github.com/meshgw/meshgw/quota"
-	"github.com/meshgw/meshgw/roster"
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/telemetry"
 )
 
 // Limits for each kind of fact, so that a response stays small even if much is wrong.

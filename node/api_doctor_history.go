@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/doctor"
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/internal/text/redact"
-	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/internal/text/printable"
+	"github.com/meshgw/meshgw/node/doctor"
 )
 
 // findingsFile has what was wrong on the last day.
@@ -31,7 +31,7 @@ type findingHistory struct {
 func (h *findingHistory) run(ctx context.Context, dir *datadir.Dir, diagnose func() api.Diagnosis) {
 	h.saved, _ = datadir.ReadJSON[[]doctor.Past](dir, findingsFile) // without it, the history starts empty
 	for i := range h.saved {
-		h.saved[i].What = redact.Problems(h.saved[i].What) // version 0.3.0 saved the faulty lines of route files
+		h.saved[i].What = printable.RedactProblems(h.saved[i].What) // version 0.3.0 saved the faulty lines of route files
 	}
 	h.past.Store(&h.saved)
 	loop.Every(ctx, doctor.LookEvery, func(time.Time) { h.add(dir, diagnose()) })

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/doctor"
+	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/machine"
 )
 

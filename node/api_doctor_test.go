@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/doctor"
-	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/doctor"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/calls"
+	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 func TestTheDoctorNamesAnUnsupportedNodeAndShowsNothingOfItsAnswer(t *testing.T) {

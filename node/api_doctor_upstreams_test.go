@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"github.com/meshgw/meshgw/doctor"
+	"github.com/meshgw/meshgw/node/doctor"
 )
 
 func TestTheFactsOfALargeTableCountAllUpstreamsAndKeepAnOverloadedOne(t *testing.T) {

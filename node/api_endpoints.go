@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/node/calls"
+	"github.com/meshgw/meshgw/node/members/calls"
 	"github.com/meshgw/meshgw/routetable"
 )
 

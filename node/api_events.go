@@ -9,7 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/node/calls"
+	"github.com/meshgw/meshgw/node/members/calls"
 )
 
 // eventsService is called by other nodes: it takes an eventsQuery and returns the recent log

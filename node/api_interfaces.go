@@ -1,9 +1,9 @@
 package node
 
 import (
-	"github.com/meshgw/meshgw/admin"
 	"github.com/meshgw/meshgw/internal/admincalls"
-	"github.com/meshgw/meshgw/node/internal/meshroutes"
+	"github.com/meshgw/meshgw/node/admin"
+	"github.com/meshgw/meshgw/node/routes/meshroutes"
 )
 
 // adminRoutes are the admin.Routes of a node. They also have the waits, which are thus not exported methods of Node.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/node/members/calls"
 )
 
 // What other nodes call.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/members/calls"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -10,10 +10,10 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/quota"
-	"github.com/meshgw/meshgw/roster"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/node/calls"
+	"github.com/meshgw/meshgw/node/members/calls"
 )
 
 // failedMembersService is called by other nodes: it returns the members that this node lists as failed.

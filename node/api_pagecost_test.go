@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/doctor"
-	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/node/history"
+	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/machine"
+	"github.com/meshgw/meshgw/node/members/calls"
 	"github.com/meshgw/meshgw/node/traffic"
-	"github.com/meshgw/meshgw/telemetry"
+
+	"github.com/meshgw/meshgw/internal/telemetry"
 )
 
 // BenchmarkPageOfALargeMesh measures what a node computes for an open status page in a mesh of
@@ -41,11 +41,11 @@ func BenchmarkPageOfALargeMesh(b *testing.B) {
 		})
 	})
 	b.Run("history", func(b *testing.B) {
-		now, hour := time.Now(), history.New()
+		now, hour := time.Now(), traffic.NewHistory()
 		for i := range 360 {
 			hour.Add(now.Add(time.Duration(i-360)*10*time.Second), map[string]telemetry.Count{"r": counts.Routes()["route-0"]}, .3)
 		}
-		benchmarkRefresh(b, func(int) api.TrafficHistory { return hour.Total(now) }, func(all []api.TrafficHistory) any { return history.Merge(now, all) })
+		benchmarkRefresh(b, func(int) api.TrafficHistory { return hour.Total(now) }, func(all []api.TrafficHistory) any { return traffic.MergeHistories(now, all) })
 	})
 	b.Run("doctor", func(b *testing.B) {
 		benchmarkRefresh(b, func(i int) doctor.Facts {

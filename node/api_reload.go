@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/state/keyring"
-	"github.com/meshgw/meshgw/internal/text/redact"
-	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/node/internal/credentialfiles"
+	"github.com/meshgw/meshgw/gossip/keyring"
+	"github.com/meshgw/meshgw/internal/text/printable"
+	"github.com/meshgw/meshgw/node/keystore"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // Reload reads settings, certificates, keys, admin tokens and the route file again, once Run has read them. If a file
@@ -82,7 +82,7 @@ func (n *Node) watchCertificates(ctx context.Context) {
 		n.plane.RecheckClientCertificates()
 		return errors.Join(append(errs, n.meshTLS.Reload())...)
 	}
-	credentialfiles.WatchCertificates(ctx, credentialfiles.Certificates(&n.self.Config), reload, n.self.Log)
+	keystore.WatchCertificates(ctx, keystore.CertificateFiles(&n.self.Config), reload, n.self.Log)
 }
 
 // reloadSettings reads the settings again, uses those that a running node can take, and records which wait
@@ -118,11 +118,11 @@ func (n *Node) reloadSettings() error {
 // redactedError hides the credentials in the URLs of an error's text.
 type redactedError struct{ err error }
 
-func (e redactedError) Error() string { return redact.URLs(e.err.Error()) }
+func (e redactedError) Error() string { return printable.RedactURLs(e.err.Error()) }
 func (e redactedError) Unwrap() error { return e.err }
 
 // useSettings uses the live settings of cfg, of which those with these keys have changed.
-func (n *Node) useSettings(cfg *config.Config, changed []string) {
+func (n *Node) useSettings(cfg *settings.Config, changed []string) {
 	n.self.Live.Store(cfg)
 	n.self.logs.SetLevel(cfg.Log.Level)
 	n.plane.Reconfigure(n.planeConfig())

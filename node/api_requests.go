@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/node/internal/requests"
+	"github.com/meshgw/meshgw/node/members/calls"
+	"github.com/meshgw/meshgw/node/traffic"
 )
 
 // requestService is called by other nodes: it takes a request ID and returns the records of
@@ -56,7 +56,7 @@ func (n *Node) requestSeen(id string) []api.RequestRecord {
 	all := []api.RequestRecord{}
 	records := n.observability.requests.Find(id)
 	for i := max(0, len(records)-maxRecordsPerID); i < len(records); i++ {
-		all = append(all, requests.Describe(n.self.Config.Node, &records[i]))
+		all = append(all, traffic.Describe(n.self.Config.Node, &records[i]))
 	}
 	return all
 }
@@ -66,8 +66,8 @@ func (n *Node) Requests(ctx context.Context, f api.RequestFilter, mesh bool) (ap
 	return n.requestLister().List(ctx, f, mesh)
 }
 
-func (n *Node) requestLister() requests.Lister {
-	return requests.Lister{
+func (n *Node) requestLister() traffic.RequestLister {
+	return traffic.RequestLister{
 		Node:    n.self.Config.Node,
 		Started: n.self.Started,
 		Now:     n.self.Now,

@@ -7,14 +7,14 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/logs"
-	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/internal/telemetry"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 func TestTheNewestRecordsOfAReusedIDAreShown(t *testing.T) {
 	const newest = maxRecordsPerID + 10
-	n := New(config.Config{}, "test", logs.Plain(zerolog.Nop()))
+	n := New(settings.Config{}, "test", logs.Plain(zerolog.Nop()))
 	n.observability = &observability{requests: telemetry.NewRing(0, 0)}
 	for version := range uint64(newest + 1) {
 		n.observability.requests.Put(&telemetry.Record{RequestID: []byte("again"), Start: time.Now(), Status: http.StatusOK, Version: version}, false)

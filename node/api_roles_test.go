@@ -12,7 +12,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/logs"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
 )
 
 func TestEveryCallAnswersEveryRoleAsInRelease070(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/meshgw/meshgw/admin"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/node/admin"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // adminPort serves the admin API, and keeps the tokens that it accepts.
@@ -33,7 +33,7 @@ func (p *adminPort) serve(ctx context.Context, n *Node) error {
 }
 
 // reloadTokens reads the file with the tokens again.
-func (p *adminPort) reloadTokens(cfg *config.Config) error {
+func (p *adminPort) reloadTokens(cfg *settings.Config) error {
 	if info, err := os.Stat(cfg.AdminTokensFile); err == nil && !info.Mode().IsRegular() {
 		return nil // a pipe, which can be read only once
 	}
@@ -51,7 +51,7 @@ func (p *adminPort) reloadTokens(cfg *config.Config) error {
 }
 
 // readAdminTokens reads the tokens that the admin API accepts.
-func readAdminTokens(cfg *config.Config) (tokens admin.Tokens, err error) {
+func readAdminTokens(cfg *settings.Config) (tokens admin.Tokens, err error) {
 	file := cfg.AdminTokensFile
 	if file == "" {
 		return tokens, nil

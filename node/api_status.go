@@ -7,8 +7,8 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/version"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 // Status returns the whole state of this node.

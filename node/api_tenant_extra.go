@@ -7,11 +7,11 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
-	"github.com/meshgw/meshgw/internal/ledger"
 	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/quota/ledger"
 )
 
 // maxExtra is the largest extra amount, which is also the largest rate of a route file.

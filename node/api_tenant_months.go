@@ -10,7 +10,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/state/datastate"
-	"github.com/meshgw/meshgw/node/internal/usage"
+	"github.com/meshgw/meshgw/node/tenants/usage"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/node/calls"
 	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/members/calls"
 )
 
 const (

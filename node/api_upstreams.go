@@ -10,10 +10,10 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/healthreason"
-	"github.com/meshgw/meshgw/node/links"
+	"github.com/meshgw/meshgw/node/doctor"
+
+	"github.com/meshgw/meshgw/node/regions"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -49,7 +49,7 @@ func (n *Node) eachUpstream(closed []doctor.ClosedRegion) iter.Seq[api.Upstream]
 			service := table.Service(d.Upstream)
 			u.TCP = service != nil && service.Protocol == routetable.TCP
 			if routed[service] {
-				u.Alone = cmp.Or(service.Spec.NoFailoverReason(), links.NoFailoverReason(otherRegions(d), closed))
+				u.Alone = cmp.Or(service.Spec.NoFailoverReason(), regions.NoFailoverReason(otherRegions(d), closed))
 			}
 			endpoints = endpoints[:0]
 			for _, e := range statuses {
@@ -140,11 +140,11 @@ func (d endpointDetails) apiEndpoint(e dataplane.UpstreamStatus) api.Endpoint {
 
 // splitReason returns the parts of an endpoint's reason, so that clients of the API need not parse it.
 func splitReason(text string) (ruledOutBy, failure string) {
-	reason := healthreason.Parse(text)
+	reason := failover.ParseReason(text)
 	switch reason.Source {
-	case healthreason.Check:
+	case failover.ByCheck:
 		ruledOutBy = api.RuledOutByHealthCheck
-	case healthreason.Breaker:
+	case failover.ByBreaker:
 		ruledOutBy = api.RuledOutByBreaker
 	}
 	return ruledOutBy, reason.Failure
@@ -160,7 +160,7 @@ func markStandby(endpoints []api.Endpoint) {
 	}
 	for i := range endpoints {
 		e := &endpoints[i]
-		if healthreason.Parse(e.Reason).IsWrongAnswer() {
+		if failover.ParseReason(e.Reason).IsWrongAnswer() {
 			e.State = stateStandby
 		}
 	}

@@ -8,24 +8,24 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
-	"github.com/meshgw/meshgw/internal/enroll"
+	"github.com/meshgw/meshgw/internal/pemfile"
 	"github.com/meshgw/meshgw/node/certificates"
-	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/node/credentials"
-	"github.com/meshgw/meshgw/node/internal/listeners"
+	"github.com/meshgw/meshgw/node/enroll"
+	"github.com/meshgw/meshgw/node/keystore"
+	"github.com/meshgw/meshgw/node/listeners"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // CheckFiles returns every mistake in the certificates, keys and tokens that cfg names, with which a node
 // would not start. It changes nothing and opens no port.
-func CheckFiles(cfg config.Config) error {
+func CheckFiles(cfg settings.Config) error {
 	var errs []error
 	add := func(what string, err error) {
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", what, err))
 		}
 	}
-	load := func(name string, files []config.Certificate, clientCA string) {
+	load := func(name string, files []settings.Certificate, clientCA string) {
 		var err error
 		if len(files) > 0 {
 			err = listeners.CheckCertificates(files, clientCA)
@@ -41,7 +41,7 @@ func CheckFiles(cfg config.Config) error {
 		}
 	}
 	if cfg.AdminTLS.Cert != "" {
-		load("admin", []config.Certificate{cfg.AdminTLS.Certificate}, cfg.AdminTLS.ClientCA)
+		load("admin", []settings.Certificate{cfg.AdminTLS.Certificate}, cfg.AdminTLS.ClientCA)
 	}
 	_, err := readAdminTokens(&cfg)
 	add("tokens of the admin API", err)
@@ -56,12 +56,12 @@ func CheckFiles(cfg config.Config) error {
 	return errors.Join(errs...)
 }
 
-func checkMeshTLS(cfg *config.Config) error {
+func checkMeshTLS(cfg *settings.Config) error {
 	if cfg.MeshTLS.Auto {
 		if repaired, err := enroll.Repair(cfg, time.Now()); err != nil || len(repaired) > 0 {
 			return err // the node replaces such a certificate when it starts
 		}
 	}
-	_, err := credentials.LoadMeshTLS(cfg.Node.Name, cfg.MeshTLS, time.Now)
+	_, err := keystore.LoadMeshTLS(cfg.Node.Name, cfg.MeshTLS, time.Now)
 	return err
 }

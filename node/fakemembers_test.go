@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/node/datadir"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 // memberList is a mesh as Serf reports it.

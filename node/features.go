@@ -10,28 +10,28 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature/cache"
+	"github.com/meshgw/meshgw/dataplane/feature/cost"
+	"github.com/meshgw/meshgw/dataplane/feature/errorpages"
+	"github.com/meshgw/meshgw/dataplane/feature/gather"
+	"github.com/meshgw/meshgw/dataplane/feature/httpsredirect"
+	"github.com/meshgw/meshgw/dataplane/feature/login"
+	"github.com/meshgw/meshgw/dataplane/feature/maintenance"
+	"github.com/meshgw/meshgw/dataplane/feature/ondemand"
+	"github.com/meshgw/meshgw/dataplane/feature/ratelimits"
+	"github.com/meshgw/meshgw/dataplane/feature/regiondrain"
+	"github.com/meshgw/meshgw/dataplane/feature/resourcemetadata"
+	"github.com/meshgw/meshgw/dataplane/feature/staticfiles"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/features/cache"
-	"github.com/meshgw/meshgw/internal/features/cost"
-	"github.com/meshgw/meshgw/internal/features/errorpages"
-	"github.com/meshgw/meshgw/internal/features/gather"
-	"github.com/meshgw/meshgw/internal/features/httpsredirect"
-	"github.com/meshgw/meshgw/internal/features/login"
-	"github.com/meshgw/meshgw/internal/features/maintenance"
-	"github.com/meshgw/meshgw/internal/features/ondemand"
-	"github.com/meshgw/meshgw/internal/features/ratelimits"
-	"github.com/meshgw/meshgw/internal/features/regiondrain"
-	"github.com/meshgw/meshgw/internal/features/resourcemetadata"
-	"github.com/meshgw/meshgw/internal/features/staticfiles"
-	"github.com/meshgw/meshgw/internal/filter"
-	"github.com/meshgw/meshgw/internal/state/states"
+	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // listFeatures is the list of features, in the order in which their filters run. Actions come last, because no
 // filter runs after a filter has responded. Static files are the exception, because they can pass a request on.
-func listFeatures(host *filter.Host, g *gateway) []filter.Feature {
-	return []filter.Feature{
+func listFeatures(host *feature.Host, g *gateway) []feature.Feature {
+	return []feature.Feature{
 		errorpages.New(host), // first, so that its hook sees the final response
 		httpsredirect.New(httpsRedirect(g)),
 		maintenance.New(host),
@@ -59,13 +59,13 @@ func httpsRedirect(g *gateway) httpsredirect.Config {
 
 // features connects the features with the node.
 type features struct {
-	host filter.Host
-	all  []filter.Feature
+	host feature.Host
+	all  []feature.Feature
 }
 
 // create makes the features of g. It opens and starts nothing.
 func (fs *features) create(g *gateway) {
-	fs.host = filter.Host{
+	fs.host = feature.Host{
 		Node: g.self.Config.Node.Name,
 		Log:  g.self.Log,
 		Now:  g.self.Now,
@@ -75,7 +75,7 @@ func (fs *features) create(g *gateway) {
 }
 
 // join adds the features' replicated states and services to those of the node.
-func (fs *features) join(table *states.Table, services map[string]gossip.Service) error {
+func (fs *features) join(table *saved.Table, services map[string]gossip.Service) error {
 	for _, f := range fs.all {
 		if err := table.Add(f.States...); err != nil {
 			return err
@@ -91,7 +91,7 @@ func (fs *features) join(table *states.Table, services map[string]gossip.Service
 }
 
 // connect gives the features the data plane.
-func (fs *features) connect(proxy filter.Proxy) { fs.host.Proxy = proxy }
+func (fs *features) connect(proxy feature.Proxy) { fs.host.Proxy = proxy }
 
 func (fs *features) registerMetrics(registry prometheus.Registerer) {
 	for _, f := range fs.all {
@@ -159,7 +159,7 @@ func (fs *features) explain(host, path []byte, client netip.Addr) string {
 }
 
 func (fs *features) diverts(rule *routetable.Rule) bool {
-	return slices.ContainsFunc(fs.all, func(f filter.Feature) bool { return f.Diverts != nil && f.Diverts(rule) })
+	return slices.ContainsFunc(fs.all, func(f feature.Feature) bool { return f.Diverts != nil && f.Diverts(rule) })
 }
 
 // status returns the value of api.Status.Features.

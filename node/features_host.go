@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/features/login"
-	"github.com/meshgw/meshgw/internal/filter"
-	"github.com/meshgw/meshgw/node/credentials"
-	"github.com/meshgw/meshgw/node/internal/members"
+	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature/login"
+	"github.com/meshgw/meshgw/node/keystore"
+	"github.com/meshgw/meshgw/node/members"
 )
 
 // featureMesh implements filter.Mesh.
@@ -20,11 +20,11 @@ type featureMesh struct {
 	calls   *meshCalls
 }
 
-func (m featureMesh) Nodes() (all []filter.Node) {
+func (m featureMesh) Nodes() (all []feature.Node) {
 	for _, info := range m.members.All() {
 		member := &info.Member
 		if member.Node && (member.Status == api.MemberAlive || member.Status == api.MemberFailed) {
-			all = append(all, filter.Node{
+			all = append(all, feature.Node{
 				Name:     member.Name,
 				Alive:    member.Status == api.MemberAlive,
 				FailedAt: member.Failed,
@@ -53,7 +53,7 @@ func webhookCaller(g *gateway) func(ctx context.Context, url string) error {
 	if g.self.env.Post != nil {
 		return g.self.env.Post
 	}
-	return credentials.NewCaller(g.addresses.IsForbiddenAddr).Post
+	return keystore.NewCaller(g.addresses.IsForbiddenAddr).Post
 }
 
 // askTransport returns the transport for the tls_ask URLs of the routes.
@@ -61,14 +61,14 @@ func askTransport(g *gateway) http.RoundTripper {
 	if g.self.env.Dial != nil {
 		return &http.Transport{DialContext: g.self.env.Dial, DisableKeepAlives: true}
 	}
-	return credentials.NewTransport(g.addresses.IsForbiddenAddr)
+	return keystore.NewTransport(g.addresses.IsForbiddenAddr)
 }
 
 // loginConfig returns what the feature login needs from the node.
 func loginConfig(g *gateway) login.Config {
 	return login.Config{
 		Transport: func(roots *x509.CertPool) http.RoundTripper {
-			return credentials.NewTransportWithCAs(g.addresses.IsForbiddenAddr, roots)
+			return keystore.NewTransportWithCAs(g.addresses.IsForbiddenAddr, roots)
 		},
 		SharesKeys:       g.self.encryptsGossip(),
 		Push:             g.states.Push,

@@ -16,14 +16,14 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/internal/admincalls"
-	"github.com/meshgw/meshgw/internal/filter"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/internal/state/states"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/logs"
-	"github.com/meshgw/meshgw/node/config"
+
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // motto is a replicated text in which the greatest value wins.
@@ -64,15 +64,15 @@ func (m *motto) Merge(data []byte) error {
 }
 
 // mottoFeature answers all routes with the mesh's motto. Like a cache or a file server, it uses most of the contract.
-func mottoFeature(host *filter.Host) filter.Feature {
+func mottoFeature(host *feature.Host) feature.Feature {
 	text := new(motto)
 	state := saved.New("motto.snapshot", text, func() {})
 	rules := prometheus.NewGauge(prometheus.GaugeOpts{Name: "motto_rules"})
-	return filter.Feature{
+	return feature.Feature{
 		Name: "motto",
-		Build: func(*routetable.Rule) (filter.Filter, error) {
-			return filter.Func(func(*exchange.Exchange) (*filter.Response, filter.Hook) {
-				return &filter.Response{Status: 200, Body: text.Snapshot()}, nil
+		Build: func(*routetable.Rule) (feature.Filter, error) {
+			return feature.Func(func(*exchange.Exchange) (*feature.Response, feature.Hook) {
+				return &feature.Response{Status: 200, Body: text.Snapshot()}, nil
 			}), nil
 		},
 		Prepare: func(table, _ *routetable.Table) { rules.Set(float64(len(table.Rules()))) },
@@ -84,8 +84,8 @@ func mottoFeature(host *filter.Host) filter.Feature {
 			}
 			return all
 		},
-		States:   []states.Row{{Name: "motto", State: state, File: state.File, BeforeReady: true}},
-		Services: map[string]filter.Service{"motto": func([]byte) ([]byte, error) { return text.Snapshot(), nil }},
+		States:   []saved.Row{{Name: "motto", State: state, File: state.File, BeforeReady: true}},
+		Services: map[string]feature.Service{"motto": func([]byte) ([]byte, error) { return text.Snapshot(), nil }},
 		Metrics:  []prometheus.Collector{rules},
 		Calls: []admincalls.Call{
 			{Pattern: "POST /v1/features/motto", Roles: admincalls.Write, Handle: admincalls.WithDecoder(func(_ *http.Request, _ string, decode func(any) error) (any, error) {
@@ -102,11 +102,11 @@ func mottoFeature(host *filter.Host) filter.Feature {
 	}
 }
 
-func startWithMotto(t *testing.T, cfg config.Config) (at api.Listen, stop func()) {
+func startWithMotto(t *testing.T, cfg settings.Config) (at api.Listen, stop func()) {
 	t.Helper()
 	cfg.Insecure = true
 	n := New(cfg, "test", logs.Plain(zerolog.Nop()))
-	n.features.all = []filter.Feature{mottoFeature(&n.features.host)}
+	n.features.all = []feature.Feature{mottoFeature(&n.features.host)}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/meshgw/meshgw/internal/features/regiondrain"
-	"github.com/meshgw/meshgw/node/links"
+	"github.com/meshgw/meshgw/dataplane/feature/regiondrain"
+	"github.com/meshgw/meshgw/node/regions"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -23,7 +23,7 @@ func (g *gateway) upstreamRegions() (all []regiondrain.Upstream) {
 	closed := g.regionLinks.Closed()
 	mayTakeOver := func(s *routetable.Service, region string) bool {
 		isAllowed := s.Failover && (len(s.Regions) == 0 || slices.Contains(s.Regions, region))
-		return isAllowed && (s.Direct || links.NoFailoverReason([]string{region}, closed) == "")
+		return isAllowed && (s.Direct || regions.NoFailoverReason([]string{region}, closed) == "")
 	}
 	for _, e := range g.plane.Upstreams() { // the endpoints of an upstream are adjacent
 		if len(all) == 0 || all[len(all)-1].Name != e.Upstream {

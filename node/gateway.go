@@ -5,29 +5,29 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/backup"
-	"github.com/meshgw/meshgw/internal/enroll"
+	"github.com/meshgw/meshgw/gossip/retiredkeys"
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
-	"github.com/meshgw/meshgw/internal/state/retiredkeys"
 	"github.com/meshgw/meshgw/internal/state/rotating"
-	"github.com/meshgw/meshgw/internal/state/states"
+	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/availability"
+	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/bans"
-	"github.com/meshgw/meshgw/node/credentials"
-	"github.com/meshgw/meshgw/node/drift"
+	"github.com/meshgw/meshgw/node/endpointsets"
+	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/health"
-	"github.com/meshgw/meshgw/node/internal/availability"
-	"github.com/meshgw/meshgw/node/internal/endpointsets"
-	"github.com/meshgw/meshgw/node/internal/establish"
-	"github.com/meshgw/meshgw/node/internal/listeners"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/node/internal/reach"
-	"github.com/meshgw/meshgw/node/internal/secrets"
-	"github.com/meshgw/meshgw/node/internal/startup"
-	"github.com/meshgw/meshgw/node/internal/tenants"
+	"github.com/meshgw/meshgw/node/keystore"
+	"github.com/meshgw/meshgw/node/listeners"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/reach"
+	"github.com/meshgw/meshgw/node/routes/drift"
+	"github.com/meshgw/meshgw/node/secrets"
+	"github.com/meshgw/meshgw/node/startup"
+
 	"github.com/meshgw/meshgw/node/limits"
-	"github.com/meshgw/meshgw/node/links"
-	"github.com/meshgw/meshgw/node/table"
-	"github.com/meshgw/meshgw/node/trials"
+	"github.com/meshgw/meshgw/node/regions"
+	"github.com/meshgw/meshgw/node/routes"
+	"github.com/meshgw/meshgw/node/routes/trials"
+	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -44,12 +44,12 @@ type gateway struct {
 	members *members.List
 	reach   *reach.Monitor
 	calls   *meshCalls
-	states  *states.Table
+	states  *saved.Table
 	record  *meshrecord.Record
 	peers   *members.PeerSaver
 	gone    members.GoneMembers // used only by memberChanged
 
-	routes      *table.Routes
+	routes      *routes.Routes
 	trials      *trials.Trials
 	limitState  *limits.State
 	limiter     *limits.Limiter
@@ -60,8 +60,8 @@ type gateway struct {
 	tenants     *tenants.Store
 	tickets     *rotating.Keys // the keys of TLS session tickets
 	retiredKeys *retiredkeys.List
-	credentials *credentials.Store
-	meshTLS     *credentials.MeshTLS
+	credentials *keystore.Store
+	meshTLS     *keystore.MeshTLS
 	enrollment  *enroll.Node // nil unless the mesh certificate is automatic
 	automatic   *automaticTLS
 	needs       *requirements
@@ -78,7 +78,7 @@ type gateway struct {
 	report        *availability.Report
 	rotation      *availability.Rotation
 	startup       *startup.Startup
-	establishment *establish.Watcher
+	establishment *startup.IDWatcher
 	availability  *availability.Manager
 	observability *observability
 
@@ -86,7 +86,7 @@ type gateway struct {
 	tallies     *members.Tallies
 	drift       drift.Watch
 	convergence *drift.Convergence
-	regionLinks *links.Links
+	regionLinks *regions.Links
 
 	publishMu sync.Mutex // held from reading the tables until the data plane serves them
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/node/datadir"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/internal/telemetry"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/calls"
 )
 
 func (g *gateway) gossipConfig(

@@ -8,30 +8,30 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/backup"
-	"github.com/meshgw/meshgw/internal/enroll"
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/internal/state/retiredkeys"
+	"github.com/meshgw/meshgw/gossip/retiredkeys"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/state/rotating"
-	"github.com/meshgw/meshgw/internal/state/states"
+	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/availability"
+	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/bans"
-	"github.com/meshgw/meshgw/node/credentials"
-	"github.com/meshgw/meshgw/node/drift"
+	"github.com/meshgw/meshgw/node/endpointsets"
+	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/health"
-	"github.com/meshgw/meshgw/node/internal/availability"
-	"github.com/meshgw/meshgw/node/internal/endpointsets"
-	"github.com/meshgw/meshgw/node/internal/listeners"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/node/internal/meshroutes"
-	"github.com/meshgw/meshgw/node/internal/reach"
-	"github.com/meshgw/meshgw/node/internal/secrets"
-	"github.com/meshgw/meshgw/node/internal/startup"
+	"github.com/meshgw/meshgw/node/keystore"
 	"github.com/meshgw/meshgw/node/limits"
-	"github.com/meshgw/meshgw/node/links"
-	"github.com/meshgw/meshgw/node/table"
-	"github.com/meshgw/meshgw/node/trials"
+	"github.com/meshgw/meshgw/node/listeners"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/reach"
+	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/node/regions"
+	"github.com/meshgw/meshgw/node/routes"
+	"github.com/meshgw/meshgw/node/routes/drift"
+	"github.com/meshgw/meshgw/node/routes/meshroutes"
+	"github.com/meshgw/meshgw/node/routes/trials"
+	"github.com/meshgw/meshgw/node/secrets"
+	"github.com/meshgw/meshgw/node/startup"
 	"github.com/meshgw/meshgw/quota"
-	"github.com/meshgw/meshgw/roster"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -66,7 +66,7 @@ func (g *gateway) open(queries map[string]func([]byte) []byte, services map[stri
 	})
 	g.reach = reach.NewMonitor(gossipPort{g.self, g.mesh, g.members})
 	g.calls = newMeshCalls(g.self, g.mesh, g.members)
-	g.states = states.NewTable(g.self.encryptsGossip())
+	g.states = saved.NewTable(g.self.encryptsGossip())
 
 	if err := g.loadStates(); err != nil {
 		return err
@@ -126,7 +126,7 @@ func (g *gateway) loadStates() (err error) {
 	self := g.self
 	cfg := &g.self.Config
 	g.tenants = newTenants(g)
-	g.routes, err = table.Open(table.Config{
+	g.routes, err = routes.Open(routes.Config{
 		Node:        cfg.Node.Name,
 		File:        cfg.RoutesFile,
 		Upstream:    cfg.Upstream,
@@ -179,9 +179,9 @@ func (g *gateway) createParts() (err error) {
 	g.tableListeners = listeners.NewFromTable(&self.Node, g.routes, g.ports, g.secrets.Find, g.tickets)
 	g.addresses = listeners.NewAddresses(&self.Node, g.mesh, g.ports, g.tableListeners)
 
-	g.credentials = credentials.New(self.Dir, g.addresses.IsForbiddenAddr, self.Log)
+	g.credentials = keystore.New(self.Dir, g.addresses.IsForbiddenAddr, self.Log)
 	g.credentials.UseSecrets(g.secrets.Find)
-	if g.meshTLS, err = credentials.LoadMeshTLS(self.Config.Node.Name, self.Config.MeshTLS, self.Now); err != nil {
+	if g.meshTLS, err = keystore.LoadMeshTLS(self.Config.Node.Name, self.Config.MeshTLS, self.Now); err != nil {
 		return err
 	}
 	if g.automatic, err = newAutomaticTLS(self, g.members, g.ports.FilesForClients); err != nil {
@@ -299,7 +299,7 @@ func (g *gateway) createDataPlane() {
 	g.plane.Publish(current)
 	g.credentials.Retain(current)
 	g.automatic.setRoutes(current)
-	g.regionLinks = links.New(links.Config{
+	g.regionLinks = regions.NewLinks(regions.LinksConfig{
 		Region:     g.self.Config.Node.Region,
 		Enabled:    g.self.Config.Listen.Mesh != "",
 		Nodes:      g.members.LinkedNodes,
@@ -310,8 +310,8 @@ func (g *gateway) createDataPlane() {
 }
 
 // tableHooks returns what the route table needs from the other parts. Each provider fills in its own hooks.
-func (g *gateway) tableHooks() table.Hooks {
-	hooks := table.Hooks{
+func (g *gateway) tableHooks() routes.Hooks {
+	hooks := routes.Hooks{
 		Edited: func() {
 			g.states.Push(routesState)
 			g.convergence.Add(g.routes.Store().Table().Version(), time.Now())

@@ -8,32 +8,32 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/dataplane/discovery"
+	"github.com/meshgw/meshgw/dataplane/upstream/discovery"
 	"github.com/meshgw/meshgw/internal/files"
-	"github.com/meshgw/meshgw/node/abilities"
-	"github.com/meshgw/meshgw/node/credentials"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/node/internal/regions"
-	"github.com/meshgw/meshgw/node/table"
+	"github.com/meshgw/meshgw/node/keystore"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/regions"
+	"github.com/meshgw/meshgw/node/routes"
+	"github.com/meshgw/meshgw/node/routes/abilities"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // requirements finds out what routes need and this node, or the whole mesh, does not have.
 type requirements struct {
 	self        *localNode
-	routes      *table.Routes
+	routes      *routes.Routes
 	members     *members.List
 	features    *features
-	credentials *credentials.Store
+	credentials *keystore.Store
 	secrets     files.Secrets
 }
 
 func newRequirements(
 	self *localNode,
-	routes *table.Routes,
+	routes *routes.Routes,
 	members *members.List,
 	features *features,
-	credentials *credentials.Store,
+	credentials *keystore.Store,
 	secrets files.Secrets,
 ) *requirements {
 	return &requirements{
@@ -47,7 +47,7 @@ func newRequirements(
 }
 
 // fillHooks lets the route table check its routes against what this node has.
-func (r *requirements) fillHooks(hooks *table.Hooks) {
+func (r *requirements) fillHooks(hooks *routes.Hooks) {
 	hooks.Lacks = r.lacks
 	hooks.MissingFor = r.missingFor
 	hooks.MissingListener = r.missingListener

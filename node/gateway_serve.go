@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/node/internal/members"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/node/members"
 )
 
 // longestHold is how long after the start the requests of shared limits may wait for the node to know its peers.

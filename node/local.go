@@ -10,12 +10,12 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/logs"
-	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/node/datadir"
-	"github.com/meshgw/meshgw/node/internal/credentialfiles"
-	"github.com/meshgw/meshgw/node/internal/local"
-	"github.com/meshgw/meshgw/node/internal/members"
+	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/node/keystore"
+	"github.com/meshgw/meshgw/node/local"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // localNode is this process: its settings, machine, log and data directory. The internal packages get only its local.Node.
@@ -26,7 +26,7 @@ type localNode struct {
 	logs *logs.Log
 }
 
-func newLocalNode(cfg config.Config, build string, log *logs.Log) *localNode {
+func newLocalNode(cfg settings.Config, build string, log *logs.Log) *localNode {
 	l := &localNode{Node: local.Node{Config: cfg, Build: build, Log: namedLog(log.Events, cfg.Node)}, logs: log}
 	l.Live.Store(&cfg)
 	l.Now = func() time.Time { return l.env.now() } // env is not final until open has run
@@ -34,7 +34,7 @@ func newLocalNode(cfg config.Config, build string, log *logs.Log) *localNode {
 }
 
 // namedLog adds the node and its region to each log line.
-func namedLog(log zerolog.Logger, node config.Identity) zerolog.Logger {
+func namedLog(log zerolog.Logger, node settings.Identity) zerolog.Logger {
 	return log.With().Str("node", node.Name).Str("region", node.Region).Logger()
 }
 
@@ -50,7 +50,7 @@ func (l *localNode) open() (err error) {
 	}
 	// The ready file is removed only now, because a node that holds the directory may still serve.
 	l.removeReady()
-	if err := credentialfiles.InstallInitialKeyring(&l.Config.Gossip, l.Log); err != nil {
+	if err := keystore.InstallInitialKeyring(&l.Config.Gossip, l.Log); err != nil {
 		return err
 	}
 	l.Identity, err = l.Dir.BeginAs(l.Config.Node.Name)

@@ -10,16 +10,16 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/logs"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 func TestAWallClockIsSetWrongOnlyWhereThatIsAllowed(t *testing.T) {
-	n := New(config.Config{}, "test", logs.Plain(zerolog.Nop()))
+	n := New(settings.Config{}, "test", logs.Plain(zerolog.Nop()))
 	if p, ok := errors.AsType[*api.Problem](n.SetClock(time.Hour)); !ok || p.Status != http.StatusForbidden {
 		t.Errorf("a node without --allow-chaos answers %v", p)
 	}
-	n = New(config.Config{AllowChaos: true}, "test", logs.Plain(zerolog.Nop()))
+	n = New(settings.Config{AllowChaos: true}, "test", logs.Plain(zerolog.Nop()))
 	if err := n.SetClock(time.Hour); err != nil || n.self.skew.Load() != int64(time.Hour) {
 		t.Errorf("with it: %v, %v", err, time.Duration(n.self.skew.Load()))
 	}

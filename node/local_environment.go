@@ -8,9 +8,9 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/socket"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/node/machine"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // Environment is what a node uses of its machine. The zero value is the real machine; tests
@@ -28,7 +28,7 @@ type Environment struct {
 	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)         // looks up endpoints; if nil, in DNS
 	Post    func(ctx context.Context, url string) error                          // calls the URLs of on_demand; if nil, by HTTP
 
-	Settings *config.Sources // read again by Node.Reload; nil = the settings stay as they are
+	Settings *settings.Sources // read again by Node.Reload; nil = the settings stay as they are
 
 	ReopenAccessLog func() error // called by Node.Reload; nil if there is no file to reopen
 

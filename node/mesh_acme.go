@@ -9,10 +9,10 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/issuance"
 	"github.com/meshgw/meshgw/node/certificates"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/node/internal/nameserver"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/nameserver"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/meshgw/meshgw/internal/oldernodes"
 	"github.com/meshgw/meshgw/internal/state/confirm"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 // Services by which a node learns that another node has saved a change. Version 0.8.0 added them.

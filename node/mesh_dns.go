@@ -17,17 +17,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/dnszone"
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/node/internal/availability"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/node/internal/nameserver"
-	"github.com/meshgw/meshgw/node/internal/reach"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/node/availability"
+	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/machine"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/calls"
+	"github.com/meshgw/meshgw/node/members/reach"
+	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/node/nameserver"
+	"github.com/meshgw/meshgw/node/nameserver/dnszone"
 )
 
 // challengeService is called by other nodes. It receives the TXT values of their ACME orders.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/enroll"
+	"github.com/meshgw/meshgw/node/enroll"
 )
 
 // connectEnrollment gives the enrollment the parts that it works with. It needs more of the node than other features do.

@@ -10,17 +10,17 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/enroll"
-	"github.com/meshgw/meshgw/logs"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/node/enroll"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // foundMesh gives a node the credentials that meshgw init creates.
-func foundMesh(t *testing.T, cfg *config.Config) {
+func foundMesh(t *testing.T, cfg *settings.Config) {
 	t.Helper()
 	dir := cfg.DataDir
 	cfg.Gossip.KeyringFile = dir + "/keyring.json"
-	cfg.MeshTLS = config.MeshTLS{Auto: true, Lifetime: time.Hour, CA: dir + "/ca.pem", Cert: dir + "/cert.pem", Key: dir + "/key.pem"}
+	cfg.MeshTLS = settings.MeshTLS{Auto: true, Lifetime: time.Hour, CA: dir + "/ca.pem", Cert: dir + "/cert.pem", Key: dir + "/key.pem"}
 	id, err := enroll.NewIdentity()
 	if err != nil {
 		t.Fatal(err)

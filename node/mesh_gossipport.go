@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/node/internal/members"
+	"github.com/meshgw/meshgw/node/members"
 )
 
 // gossipPort implements reach.Network.

@@ -12,15 +12,15 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/pause"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/sched/pause"
 	"github.com/meshgw/meshgw/node/health"
-	"github.com/meshgw/meshgw/node/internal/distance"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/node/internal/reach"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/reach"
+	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/node/regions"
 )
 
 const (
@@ -52,7 +52,7 @@ type healthExchange struct {
 	states  map[string]reach.State // the reachability that it was made of
 	living  int                    // nodes, this one included
 
-	distances  distance.Meter
+	distances  regions.Meter
 	measuredOf uint64 // the revision of the member list that distances has
 
 	requests uint64    // received until usedAt

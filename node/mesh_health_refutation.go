@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/node/internal/members"
+	"github.com/meshgw/meshgw/node/members"
 )
 
 // This file decides how long a gateway remains a member. The link monitor decides whether it is reachable meanwhile.

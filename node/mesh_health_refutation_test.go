@@ -7,7 +7,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/health"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 func TestHowLongAFailedNodeStaysAGateway(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/node/health"
-	"github.com/meshgw/meshgw/node/internal/members"
 	"github.com/meshgw/meshgw/node/machine"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 // crowd returns the exchange of the first of many nodes, each of which reports its load for all upstreams, and a peer.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/node/internal/credentialfiles"
+	"github.com/meshgw/meshgw/node/keystore"
 )
 
 // initialKeyringProblem returns why a new node could not join with this node's initial keyring. It is usually empty.
@@ -20,12 +20,12 @@ func (n *Node) initialKeyringProblem() string {
 	if len(held) == 0 {
 		return ""
 	}
-	return credentialfiles.InitialKeyringProblem(path, held, gossip.Fingerprint)
+	return keystore.InitialKeyringProblem(path, held, gossip.Fingerprint)
 }
 
 // watchInitialKeyring warns when the initial keyring falls behind, until ctx ends.
 func (n *Node) watchInitialKeyring(ctx context.Context) {
 	if n.self.Config.Gossip.InitialKeyringFile != "" {
-		credentialfiles.WatchInitialKeyring(ctx, n.initialKeyringProblem, n.self.Log)
+		keystore.WatchInitialKeyring(ctx, n.initialKeyringProblem, n.self.Log)
 	}
 }

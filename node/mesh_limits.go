@@ -8,12 +8,12 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/node/internal/books"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/node/internal/reach"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/node/limits"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/limits/books"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/reach"
+	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 // limitMesh implements limits.Mesh.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/node/internal/establish"
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/node/internal/startup"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/startup"
+
+	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 // openRecord opens the record of whether this node has its mesh's data, and of the mesh's ID. It has to be called
@@ -25,7 +25,7 @@ func (g *gateway) openRecord() (err error) {
 	if g.self.isAlone() && g.record.Status() == meshrecord.Empty {
 		g.record.MarkComplete(true) // the node founds a mesh
 	}
-	g.establishment = establish.New(establish.Config{
+	g.establishment = startup.NewIDWatcher(startup.IDConfig{
 		Record:     g.record,
 		HasStarted: func() bool { return g.self.isAlone() || g.startup.IsDone() },
 		HasData:    g.hasTenantOrSecret,

@@ -3,9 +3,9 @@ package node
 import (
 	"cmp"
 
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/node/internal/tenants"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -1,9 +1,9 @@
 package node
 
 import (
-	"github.com/meshgw/meshgw/node/internal/members"
-	"github.com/meshgw/meshgw/node/trials"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/internal/telemetry"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/routes/trials"
 )
 
 // trialMesh implements trials.Mesh.

@@ -6,20 +6,20 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/admin"
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/logs"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/node/admin"
+	"github.com/meshgw/meshgw/node/availability"
 	"github.com/meshgw/meshgw/node/certificates"
-	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/node/internal/availability"
-	"github.com/meshgw/meshgw/node/internal/books"
-	"github.com/meshgw/meshgw/node/internal/endpointtraffic"
-	"github.com/meshgw/meshgw/node/internal/meshroutes"
-	"github.com/meshgw/meshgw/node/internal/requests"
-	"github.com/meshgw/meshgw/node/internal/secrets"
-	"github.com/meshgw/meshgw/node/internal/tenants"
+	"github.com/meshgw/meshgw/node/limits/books"
+	"github.com/meshgw/meshgw/node/routes/meshroutes"
+	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/node/traffic"
+
+	"github.com/meshgw/meshgw/node/secrets"
+	"github.com/meshgw/meshgw/node/tenants"
+
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -31,7 +31,7 @@ type Node struct {
 	adminSecrets
 	adminTenants
 	trafficReports
-	endpointTraffic *endpointtraffic.Reports
+	endpointTraffic *traffic.EndpointReports
 	keys            *gossipKeys
 	unfinishedWork  unfinishedWork
 	findings        findingHistory
@@ -54,7 +54,7 @@ type (
 
 // New returns a node with the given configuration. build is its version. Run opens files and
 // ports.
-func New(cfg config.Config, build string, log *logs.Log) *Node {
+func New(cfg settings.Config, build string, log *logs.Log) *Node {
 	return &Node{gateway: gateway{self: newLocalNode(cfg, build, log), opened: make(chan struct{})}}
 }
 
@@ -113,7 +113,7 @@ func (n *Node) createAPIParts() {
 	n.adminSecrets = n.secrets
 	n.adminTenants = n.tenants
 	n.trafficReports = n.observability.reports
-	n.endpointTraffic = endpointtraffic.New(endpointtraffic.Config{
+	n.endpointTraffic = traffic.NewEndpointReports(traffic.EndpointConfig{
 		Endpoints: n.plane.EachEndpoint,
 		Members:   func() int { return len(n.mesh.Members()) },
 		CallAll:   n.calls.callAll,
@@ -127,7 +127,7 @@ func (n *Node) services() map[string]gossip.Service {
 		meshroutes.CheckService:       func(q []byte) ([]byte, error) { return n.routes.ServeCheck(q) },
 		meshroutes.ExplainService:     func(q []byte) ([]byte, error) { return n.routes.ServeExplain(q) },
 		requestService:                n.serveRequest,
-		requests.Service:              func(q []byte) ([]byte, error) { return n.requestLister().Serve(q) },
+		traffic.RequestService:        func(q []byte) ([]byte, error) { return n.requestLister().Serve(q) },
 		keysService:                   n.serveKeys,
 		availability.KeptDrainService: func(q []byte) ([]byte, error) { return n.rotation.ServeKeptDrain(q) },
 		factsService:                  func([]byte) ([]byte, error) { return json.Marshal(n.reportedFacts()) },
@@ -150,7 +150,7 @@ func (n *Node) services() map[string]gossip.Service {
 
 		traffic.Service:         func(q []byte) ([]byte, error) { return n.observability.reports.Serve(q) },
 		traffic.HistoryService:  func(q []byte) ([]byte, error) { return n.observability.reports.ServeHistory(q) },
-		endpointtraffic.Service: func(q []byte) ([]byte, error) { return n.endpointTraffic.Serve(q) },
+		traffic.EndpointService: func(q []byte) ([]byte, error) { return n.endpointTraffic.Serve(q) },
 	}
 }
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/logs"
-	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/node/datadir"
-	"github.com/meshgw/meshgw/node/table"
+	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/node/routes"
+	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -40,7 +40,7 @@ func TestANodeThatCannotOpenItsPortsDoesNotStoreItsRouteFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer dir.Close()
-	routes, err := table.Open(table.Config{
+	routes, err := routes.Open(routes.Config{
 		Node: "a", Now: time.Now, Unsupported: func(*routetable.Rule) []string { return nil },
 	}, dir, zerolog.Nop())
 	if err != nil {
@@ -52,14 +52,14 @@ func TestANodeThatCannotOpenItsPortsDoesNotStoreItsRouteFile(t *testing.T) {
 }
 
 // testNodeConfig returns the configuration of a node with free ports on ip.
-func testNodeConfig(t *testing.T, ip string) config.Config {
+func testNodeConfig(t *testing.T, ip string) settings.Config {
 	t.Helper()
 	free := net.JoinHostPort(ip, "0")
-	return config.Config{
+	return settings.Config{
 		DataDir: t.TempDir(),
-		Node:    config.Identity{Name: "a", Region: "eu", Weight: 100},
-		Listen:  config.Listen{HTTP: free, Admin: free},
-		Gossip:  config.Gossip{Bind: free, Profile: "local"},
-		Drain:   config.Drain{AcceptFor: 100 * time.Millisecond, FinishIn: time.Second},
+		Node:    settings.Identity{Name: "a", Region: "eu", Weight: 100},
+		Listen:  settings.Listen{HTTP: free, Admin: free},
+		Gossip:  settings.Gossip{Bind: free, Profile: "local"},
+		Drain:   settings.Drain{AcceptFor: 100 * time.Millisecond, FinishIn: time.Second},
 	}
 }

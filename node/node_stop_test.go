@@ -8,16 +8,16 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/testing/meshtest"
-	"github.com/meshgw/meshgw/logs"
-	"github.com/meshgw/meshgw/node/table"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/node/routes"
+	"github.com/meshgw/meshgw/test/meshtest"
 )
 
 func TestANodeStopsWhileItSearchesForTheMesh(t *testing.T) {
 	t.Parallel()
 	for name, after := range map[string]time.Duration{
 		"before the start timeout": time.Second,
-		"after it":                 table.StartTimeout + 2*time.Second,
+		"after it":                 routes.StartTimeout + 2*time.Second,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

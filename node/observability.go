@@ -4,11 +4,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/meshgw/meshgw/internal/sched/background"
-	"github.com/meshgw/meshgw/node/internal/availability"
+	"github.com/meshgw/meshgw/internal/sched"
+	"github.com/meshgw/meshgw/internal/telemetry"
+	"github.com/meshgw/meshgw/internal/telemetry/tracing"
+	"github.com/meshgw/meshgw/node/availability"
 	"github.com/meshgw/meshgw/node/traffic"
-	"github.com/meshgw/meshgw/telemetry"
-	"github.com/meshgw/meshgw/tracing"
 )
 
 // observability is what a node records about itself and its requests.
@@ -40,7 +40,7 @@ func newObservability(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
-	o.traffic.SetYield(background.Yield)
+	o.traffic.SetYield(sched.Yield)
 	o.reports = traffic.New(traffic.Config{
 		Node:    self.Config.Node.Name,
 		Region:  self.Config.Node.Region,

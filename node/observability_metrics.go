@@ -10,9 +10,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/doctor"
 	"github.com/meshgw/meshgw/internal/state/datastate"
-	"github.com/meshgw/meshgw/node/drift"
+	"github.com/meshgw/meshgw/node/doctor"
+	"github.com/meshgw/meshgw/node/routes/drift"
 	"github.com/meshgw/meshgw/quota"
 )
 

@@ -6,12 +6,12 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/tracing"
+	"github.com/meshgw/meshgw/internal/telemetry/tracing"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // newExporter returns the exporter of traces; nil if there is no collector.
-func newExporter(cfg *config.Config, build string, log zerolog.Logger) (*tracing.Exporter, error) {
+func newExporter(cfg *settings.Config, build string, log zerolog.Logger) (*tracing.Exporter, error) {
 	if without := tracing.Unsupported(os.Environ(), cfg.Tracing.OTLP); len(without) > 0 {
 		log.Warn().Strs("variables", without).Msg("these OpenTelemetry variables have no effect here")
 	}

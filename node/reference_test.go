@@ -13,9 +13,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/internal/testing/docpage"
-	"github.com/meshgw/meshgw/node/drift"
-	"github.com/meshgw/meshgw/node/internal/nameserver"
+	"github.com/meshgw/meshgw/node/nameserver"
+	"github.com/meshgw/meshgw/node/routes/drift"
+	"github.com/meshgw/meshgw/test/docpage"
 )
 
 var update = flag.Bool("update", false, "rewrite the parts of the docs that are made from the code")

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/ban"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/health"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/routetable/replica"
 )
 
@@ -67,7 +67,7 @@ func TestHealthOfTheLastReleaseIsRead(t *testing.T) {
 func TestBansOfTheLastReleaseAreRead(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	l := ban.NewList()
+	l := bans.NewList()
 	if err := l.Merge(now, released(t, bansState)); err != nil {
 		t.Fatal(err)
 	}
@@ -78,14 +78,14 @@ func TestBansOfTheLastReleaseAreRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	written := time.Date(2026, 12, 23, 14, 35, 0, 0, time.UTC)
-	kept := ban.NewList()
+	kept := bans.NewList()
 	if err := kept.Restore(written, snapshot); err != nil {
 		t.Fatal(err)
 	}
 	checkBan(t, kept.All(written))
 }
 
-func checkBan(t *testing.T, all []ban.Ban) {
+func checkBan(t *testing.T, all []bans.Ban) {
 	t.Helper()
 	if len(all) != 1 || all[0].Prefix != netip.MustParsePrefix("203.0.113.7/32") || all[0].Reason != "scrapes" {
 		t.Errorf("got %+v", all)

@@ -2,7 +2,7 @@ package node
 
 import (
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/state/states"
+	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/certificates"
 )
 
@@ -24,8 +24,8 @@ const (
 )
 
 // stateRows is the table of replicated states. Package states explains the columns.
-func (g *gateway) stateRows() []states.Row {
-	rows := []states.Row{
+func (g *gateway) stateRows() []saved.Row {
+	rows := []saved.Row{
 		// These states describe running nodes, so they are not saved.
 		// A starting node needs the reports early, because it can't answer for a limit until it knows the other nodes.
 		{
@@ -33,18 +33,18 @@ func (g *gateway) stateRows() []states.Row {
 			State:       g.members.Roster,
 			Receive:     g.tallies.Receive,
 			BeforeReady: true,
-			Backup:      states.NotBackedUp,
+			Backup:      saved.NotBackedUp,
 		},
-		{Name: healthState, State: g.health, Receive: g.health.ReceiveHeartbeat, Backup: states.NotBackedUp},
-		{Name: rotationState, State: g.rotation.Requests(), Backup: states.NotBackedUp},
-		{Name: trialsState, State: g.trials, Receive: g.trials.Receive, Backup: states.NotBackedUp},
+		{Name: healthState, State: g.health, Receive: g.health.ReceiveHeartbeat, Backup: saved.NotBackedUp},
+		{Name: rotationState, State: g.rotation.Requests(), Backup: saved.NotBackedUp},
+		{Name: trialsState, State: g.trials, Receive: g.trials.Receive, Backup: saved.NotBackedUp},
 
 		// The route table has several files, with its history and earlier versions, which package table writes.
 		{
 			Name:        routesState,
 			State:       g.routes.Store(),
 			BeforeReady: true,
-			Backup:      states.BackedUp,
+			Backup:      saved.BackedUp,
 			Snapshot:    snapshotRoutes(g.routes.Store().Store),
 		},
 
@@ -55,25 +55,25 @@ func (g *gateway) stateRows() []states.Row {
 			File:        g.limitState.File(),
 			Receive:     g.limiter.Receive,
 			BeforeReady: true,
-			Backup:      states.BackedUp,
+			Backup:      saved.BackedUp,
 		},
 		{
 			Name:        ledgerState,
 			State:       g.limitState.Books(),
 			File:        g.limitState.Books().File(),
 			BeforeReady: true,
-			Backup:      states.BackedUp,
+			Backup:      saved.BackedUp,
 		},
-		{Name: bansState, State: g.bans, File: g.bans.File(), BeforeReady: true, Backup: states.BackedUp},
-		{Name: endpointSetsState, State: g.sets, File: g.sets.File, BeforeReady: true, Backup: states.BackedUp},
+		{Name: bansState, State: g.bans, File: g.bans.File(), BeforeReady: true, Backup: saved.BackedUp},
+		{Name: endpointSetsState, State: g.sets, File: g.sets.File, BeforeReady: true, Backup: saved.BackedUp},
 		{
 			Name:        secretsState,
 			State:       g.secrets,
 			File:        g.secrets.File,
 			Encrypted:   true,
 			BeforeReady: true,
-			Backup:      states.BackedUp,
-			Snapshot:    states.Counted(g.secrets.File, func() int { return len(g.secrets.Secrets()) }),
+			Backup:      saved.BackedUp,
+			Snapshot:    saved.Counted(g.secrets.File, func() int { return len(g.secrets.Secrets()) }),
 		},
 		{
 			Name:        tenantsState,
@@ -81,31 +81,31 @@ func (g *gateway) stateRows() []states.Row {
 			File:        g.tenants.File,
 			Guards:      true, // a damaged file may have had a suspension or a revocation
 			BeforeReady: true,
-			Backup:      states.BackedUp,
+			Backup:      saved.BackedUp,
 			Snapshot:    g.tenants.BackupSnapshot,
 		},
 		g.tickets.Row(),
 		g.retiredKeys.Row(),
 	}
 	if c := g.automatic.certificates; c != nil {
-		rows = append(rows, states.Row{
+		rows = append(rows, saved.Row{
 			Name:        certificatesState,
 			State:       c.Store(),
 			File:        c.File(),
 			Encrypted:   true,
 			BeforeReady: true,
-			Backup:      states.BackedUp,
-			Snapshot:    states.Counted(c.File(), func() int { return len(c.Store().Certificates()) }),
+			Backup:      saved.BackedUp,
+			Snapshot:    saved.Counted(c.File(), func() int { return len(c.Store().Certificates()) }),
 		})
 	} else if file := certificates.UnusedFile(g.self.Dir); file != nil {
 		// Certificates from a backup or an earlier run must follow key rotations, or they are lost when ACME is enabled.
-		rows = append(rows, states.Row{Name: certificatesState, File: file, Encrypted: true, Backup: states.BackedUp})
+		rows = append(rows, saved.Row{Name: certificatesState, File: file, Encrypted: true, Backup: saved.BackedUp})
 	}
 	return rows
 }
 
 // gossipStates returns the states that gossip replicates, by name.
-func gossipStates(table *states.Table) map[string]gossip.State {
+func gossipStates(table *saved.Table) map[string]gossip.State {
 	all := map[string]gossip.State{}
 	for _, row := range table.Replicated() {
 		all[row.Name] = row.State
@@ -115,7 +115,7 @@ func gossipStates(table *states.Table) map[string]gossip.State {
 
 // States returns the table of replicated states, for tests of whole meshes. It waits until Run has loaded the
 // states.
-func (n *Node) States() *states.Table {
+func (n *Node) States() *saved.Table {
 	<-n.opened
 	return n.states
 }

@@ -3,63 +3,63 @@ package node
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/internal/features/cache"
-	"github.com/meshgw/meshgw/internal/features/login"
-	"github.com/meshgw/meshgw/internal/features/maintenance"
-	"github.com/meshgw/meshgw/internal/features/ondemand"
-	"github.com/meshgw/meshgw/internal/features/regiondrain"
-	"github.com/meshgw/meshgw/internal/state/states"
+	"github.com/meshgw/meshgw/dataplane/feature/cache"
+	"github.com/meshgw/meshgw/dataplane/feature/login"
+	"github.com/meshgw/meshgw/dataplane/feature/maintenance"
+	"github.com/meshgw/meshgw/dataplane/feature/ondemand"
+	"github.com/meshgw/meshgw/dataplane/feature/regiondrain"
+	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/certificates"
-	"github.com/meshgw/meshgw/node/internal/books"
-	"github.com/meshgw/meshgw/node/internal/endpointsets"
-	"github.com/meshgw/meshgw/node/internal/secrets"
-	"github.com/meshgw/meshgw/node/internal/tenants"
+	"github.com/meshgw/meshgw/node/endpointsets"
 	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/limits/books"
+	"github.com/meshgw/meshgw/node/secrets"
+	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/routetable/replica"
 )
 
 // emptyRows has a constructor for each state that a backup can have. It returns an empty replica for the node with a
 // name. The replica belongs to no running node, and has no disk. Saving a backup fails for a state that is missing here.
-var emptyRows = map[string]func(node string) states.Row{
-	routesState: func(node string) states.Row {
+var emptyRows = map[string]func(node string) saved.Row{
+	routesState: func(node string) saved.Row {
 		store := replica.NewStore(node)
-		return states.Row{State: store, Snapshot: snapshotRoutes(store), Restore: store.Restore}
+		return saved.Row{State: store, Snapshot: snapshotRoutes(store), Restore: store.Restore}
 	},
-	limitsState: func(string) states.Row {
+	limitsState: func(string) saved.Row {
 		state := limits.NewEmptyState(time.Now)
-		return states.Row{State: state, File: state.File()}
+		return saved.Row{State: state, File: state.File()}
 	},
-	ledgerState: func(string) states.Row {
+	ledgerState: func(string) saved.Row {
 		counts := books.New(time.Now)
-		return states.Row{State: counts, File: counts.File()}
+		return saved.Row{State: counts, File: counts.File()}
 	},
-	bansState: func(string) states.Row {
+	bansState: func(string) saved.Row {
 		list := bans.NewEmpty()
-		return states.Row{State: list, File: list.File()}
+		return saved.Row{State: list, File: list.File()}
 	},
-	endpointSetsState: func(node string) states.Row {
+	endpointSetsState: func(node string) saved.Row {
 		sets := endpointsets.New(node, "", time.Now, func() {})
-		return states.Row{State: sets, File: sets.File}
+		return saved.Row{State: sets, File: sets.File}
 	},
-	secretsState: func(string) states.Row {
+	secretsState: func(string) saved.Row {
 		all := secrets.New(nil, time.Now, nil, func() {})
-		return states.Row{State: all, File: all.File}
+		return saved.Row{State: all, File: all.File}
 	},
-	tenantsState: func(string) states.Row {
+	tenantsState: func(string) saved.Row {
 		store := tenants.New(tenants.Config{Now: time.Now})
-		return states.Row{State: store, File: store.File, Snapshot: store.BackupSnapshot}
+		return saved.Row{State: store, File: store.File, Snapshot: store.BackupSnapshot}
 	},
-	certificatesState: func(string) states.Row {
+	certificatesState: func(string) saved.Row {
 		store, file := certificates.NewEmptyStore()
-		return states.Row{State: store, File: file}
+		return saved.Row{State: store, File: file}
 	},
-	"cache-purges":  func(string) states.Row { return cache.EmptyRow(time.Now) },
-	"login-keys":    func(string) states.Row { return login.EmptyKeysRow(time.Now) },
-	"logouts":       func(string) states.Row { return login.EmptyLogoutsRow(time.Now) },
-	"maintenance":   func(string) states.Row { return maintenance.EmptyRow(time.Now) },
-	"on-demand":     func(string) states.Row { return ondemand.EmptyRow() },
-	"region-drains": func(string) states.Row { return regiondrain.EmptyRow(time.Now) },
+	"cache-purges":  func(string) saved.Row { return cache.EmptyRow(time.Now) },
+	"login-keys":    func(string) saved.Row { return login.EmptyKeysRow(time.Now) },
+	"logouts":       func(string) saved.Row { return login.EmptyLogoutsRow(time.Now) },
+	"maintenance":   func(string) saved.Row { return maintenance.EmptyRow(time.Now) },
+	"on-demand":     func(string) saved.Row { return ondemand.EmptyRow() },
+	"region-drains": func(string) saved.Row { return regiondrain.EmptyRow(time.Now) },
 }
 
 // LoadSnapshot loads the snapshot of a replicated state into an empty replica, with the decoder that a starting node
@@ -67,7 +67,7 @@ var emptyRows = map[string]func(node string) states.Row{
 func LoadSnapshot(state string, snapshot []byte) error {
 	newRow, ok := emptyRows[state]
 	if !ok {
-		return states.ErrUnknown
+		return saved.ErrUnknown
 	}
 	return newRow("").Load(snapshot)
 }

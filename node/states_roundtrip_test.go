@@ -16,36 +16,36 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/ban"
-	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/billing"
-	"github.com/meshgw/meshgw/internal/enroll"
-	"github.com/meshgw/meshgw/internal/ledger"
-	"github.com/meshgw/meshgw/internal/state/endpointset"
+	"github.com/meshgw/meshgw/gossip/retiredkeys"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/internal/state/owned"
-	"github.com/meshgw/meshgw/internal/state/retiredkeys"
 	"github.com/meshgw/meshgw/internal/state/rotating"
-	"github.com/meshgw/meshgw/internal/state/states"
-	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
-	"github.com/meshgw/meshgw/issuance"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/availability"
+	"github.com/meshgw/meshgw/node/bans"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
+	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/health"
-	"github.com/meshgw/meshgw/node/internal/availability"
 	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/quota"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/quota/billing"
+	"github.com/meshgw/meshgw/quota/ledger"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/endpointset"
 	"github.com/meshgw/meshgw/routetable/replica"
-	"github.com/meshgw/meshgw/trial"
+	"github.com/meshgw/meshgw/routetable/trial"
+	_ "github.com/meshgw/meshgw/test/fixedseed"
 )
 
 // A generator makes the replicas of one state, and changes them.
 type generator struct {
 	// empty returns the empty replica of a node. If it is nil, emptyRows has the replica.
-	empty func(node testNode) states.Row
+	empty func(node testNode) saved.Row
 	// write makes one random change, as the node would.
-	write func(t *rapid.T, node testNode, state states.State)
+	write func(t *rapid.T, node testNode, state saved.RowState)
 }
 
 // testNode is a machine. Its replacement has the same name and another ID.
@@ -56,7 +56,7 @@ func TestWhateverAStateWritesAnEmptyReplicaReads(t *testing.T) {
 	cfg := configWithACME(t)
 	foundMesh(t, &cfg)
 	all := generators()
-	var rows []states.Row
+	var rows []saved.Row
 	whileRunning(t, cfg, func(n *Node) {
 		rows = n.States().Replicated()
 		all["node-keys"] = pinsGenerator(t, n, cfg)
@@ -68,7 +68,7 @@ func TestWhateverAStateWritesAnEmptyReplicaReads(t *testing.T) {
 			if !ok {
 				t.Fatalf("add the state %s to generators", row.Name)
 			}
-			if row.Backup == states.BackedUp || g.empty == nil {
+			if row.Backup == saved.BackedUp || g.empty == nil {
 				g.empty = fromEmptyRows(t, row.Name)
 			}
 			hasWritten := false
@@ -80,18 +80,18 @@ func TestWhateverAStateWritesAnEmptyReplicaReads(t *testing.T) {
 	}
 }
 
-func fromEmptyRows(t *testing.T, state string) func(testNode) states.Row {
+func fromEmptyRows(t *testing.T, state string) func(testNode) saved.Row {
 	t.Helper()
 	if emptyRows[state] == nil {
 		t.Fatalf("add the state %s to emptyRows", state)
 	}
-	return func(node testNode) states.Row { return emptyRows[state](node.name) }
+	return func(node testNode) saved.Row { return emptyRows[state](node.name) }
 }
 
 // play lets nodes write, fetch from each other and lose their disks. It checks the round trip after each change.
 func (g generator) play(t *rapid.T) (hasWritten bool) {
 	nodes := []testNode{{"a", "a0"}, {"b", "b0"}}
-	rows := []states.Row{g.empty(nodes[0]), g.empty(nodes[1])}
+	rows := []saved.Row{g.empty(nodes[0]), g.empty(nodes[1])}
 	anyNode := rapid.IntRange(0, len(nodes)-1)
 	replacements := 0
 	t.Repeat(map[string]func(*rapid.T){
@@ -117,7 +117,7 @@ func (g generator) play(t *rapid.T) (hasWritten bool) {
 	return hasWritten
 }
 
-func (g generator) checkRoundTrip(t *rapid.T, row states.Row) {
+func (g generator) checkRoundTrip(t *rapid.T, row saved.Row) {
 	reader := testNode{"reader", "reader0"}
 	fetched := g.empty(reader)
 	fetchState(t, fetched.State, row.State, nil)
@@ -142,7 +142,7 @@ func (g generator) checkRoundTrip(t *rapid.T, row states.Row) {
 }
 
 // digestOfEntries leaves out the seen writes of a tracked map, which only a peer with such a digest gets.
-func digestOfEntries(state states.State) []byte {
+func digestOfEntries(state saved.RowState) []byte {
 	digest := state.Digest()
 	if crdt.IsShort(digest) {
 		_, _, size := protowire.ConsumeField(digest)
@@ -151,7 +151,7 @@ func digestOfEntries(state states.State) []byte {
 	return digest
 }
 
-func fetchState(t *rapid.T, to, from states.State, digest []byte) {
+func fetchState(t *rapid.T, to, from saved.RowState, digest []byte) {
 	delta, err := from.Delta(digest)
 	if err == nil && delta != nil {
 		err = to.Merge(delta)
@@ -192,27 +192,27 @@ func generators() map[string]generator {
 		"on-demand":       {write: writePlain},
 		"logouts":         {write: writeDated},
 		"login-keys":      {write: writeDated},
-		ticketKeysState: {write: writeDated, empty: func(testNode) states.Row {
+		ticketKeysState: {write: writeDated, empty: func(testNode) saved.Row {
 			return rotating.New(rotating.Config{Lifetime: time.Hour, Now: time.Now}).Row()
 		}},
-		"retired-keys": {write: writeRetiredKey, empty: func(testNode) states.Row { return newRetiredKeys().Row() }},
-		rotationState: {write: writePlain, empty: func(testNode) states.Row {
-			return states.Row{State: availability.NewRotation().Requests()}
+		"retired-keys": {write: writeRetiredKey, empty: func(testNode) saved.Row { return newRetiredKeys().Row() }},
+		rotationState: {write: writePlain, empty: func(testNode) saved.Row {
+			return saved.Row{State: availability.NewRotation().Requests()}
 		}},
-		nodesState: {write: writeReport, empty: func(node testNode) states.Row {
-			return states.Row{State: roster.New(node.id, 1)}
+		nodesState: {write: writeReport, empty: func(node testNode) saved.Row {
+			return saved.Row{State: roster.New(node.id, 1)}
 		}},
-		healthState: {write: writeHealth, empty: func(node testNode) states.Row {
-			return states.Row{State: health.New(node.id, 1, "eu")}
+		healthState: {write: writeHealth, empty: func(node testNode) saved.Row {
+			return saved.Row{State: health.New(node.id, 1, "eu")}
 		}},
-		trialsState: {write: writeTrial, empty: func(node testNode) states.Row {
-			return states.Row{State: trial.NewSet(node.id, 1)}
+		trialsState: {write: writeTrial, empty: func(node testNode) saved.Row {
+			return saved.Row{State: trial.NewSet(node.id, 1)}
 		}},
 	}
 }
 
 // as returns the state with its concrete type.
-func as[T any](t *rapid.T, state states.State) T {
+func as[T any](t *rapid.T, state saved.RowState) T {
 	concrete, ok := state.(T)
 	if !ok {
 		t.Fatalf("the state has the type %T", state)
@@ -220,7 +220,7 @@ func as[T any](t *rapid.T, state states.State) T {
 	return concrete
 }
 
-func writeRoutes(t *rapid.T, _ testNode, state states.State) {
+func writeRoutes(t *rapid.T, _ testNode, state saved.RowState) {
 	store := as[*replica.Store](t, state)
 	name := anyKey.Draw(t, "route")
 	edit := replica.Edit{Spec: &routetable.Spec{}, At: time.Now()}
@@ -238,7 +238,7 @@ func writeRoutes(t *rapid.T, _ testNode, state states.State) {
 	}
 }
 
-func writeUsage(t *rapid.T, node testNode, state states.State) {
+func writeUsage(t *rapid.T, node testNode, state saved.RowState) {
 	monthly := &quota.Limit{Name: "calls", Monthly: true}
 	as[*limits.State](t, state).AddRecords([]quota.Record{{
 		Key:         new(quota.Secret).KeyAt(monthly, []byte(anyKey.Draw(t, "tenant")), time.Now()),
@@ -252,7 +252,7 @@ func writeUsage(t *rapid.T, node testNode, state states.State) {
 }
 
 // writeLedger lets a new process count, and take any of the steps that change a ledger.
-func writeLedger(t *rapid.T, node testNode, state states.State) {
+func writeLedger(t *rapid.T, node testNode, state saved.RowState) {
 	now := ledger.Now{Wall: time.Now()}
 	month := billing.MonthAt(now.Wall)
 	id := ledger.ProcessID(rand.Uint64() | 1)
@@ -283,9 +283,9 @@ func writeLedger(t *rapid.T, node testNode, state states.State) {
 	mustSucceed(t, state.Merge(l.Snapshot(now)))
 }
 
-func writeBan(t *rapid.T, node testNode, state states.State) {
+func writeBan(t *rapid.T, node testNode, state saved.RowState) {
 	now := time.Now()
-	list := ban.NewList() // only a node with a disk can prepare its own changes
+	list := bans.NewList() // only a node with a disk can prepare its own changes
 	if entries, _ := state.Delta(nil); entries != nil {
 		mustSucceed(t, list.Merge(now, entries))
 	}
@@ -293,7 +293,7 @@ func writeBan(t *rapid.T, node testNode, state states.State) {
 	_, change := list.PrepareRemove(now, network)
 	if change == nil || rapid.Bool().Draw(t, "renews") {
 		var err error
-		change, err = list.PreparePut(now, ban.Ban{Prefix: network, For: time.Hour, Left: time.Hour, Node: node.name, At: now})
+		change, err = list.PreparePut(now, bans.Ban{Prefix: network, For: time.Hour, Left: time.Hour, Node: node.name, At: now})
 		mustSucceed(t, err)
 	}
 	mustSucceed(t, state.Merge(change))
@@ -306,8 +306,8 @@ func endpointSetEntry(key string, value int) (string, owned.Value) {
 }
 
 // writeOwned returns the write of a saved.Map.
-func writeOwned(entry func(key string, value int) (string, owned.Value)) func(*rapid.T, testNode, states.State) {
-	return func(t *rapid.T, _ testNode, state states.State) {
+func writeOwned(entry func(key string, value int) (string, owned.Value)) func(*rapid.T, testNode, saved.RowState) {
+	return func(t *rapid.T, _ testNode, state saved.RowState) {
 		values := as[interface{ Values() *owned.Map }](t, state).Values()
 		key, value := entry(anyKey.Draw(t, "key"), anyValue.Draw(t, "value"))
 		change := values.PrepareClear(time.Now(), key)
@@ -319,7 +319,7 @@ func writeOwned(entry func(key string, value int) (string, owned.Value)) func(*r
 }
 
 // writePlain is the write of a state that embeds a crdt.Map.
-func writePlain(t *rapid.T, _ testNode, state states.State) {
+func writePlain(t *rapid.T, _ testNode, state saved.RowState) {
 	entries := as[interface {
 		Put(key string, floor uint64, value []byte) bool
 		Delete(key string)
@@ -332,7 +332,7 @@ func writePlain(t *rapid.T, _ testNode, state states.State) {
 }
 
 // writeDated is the write of a state whose versions are times.
-func writeDated(t *rapid.T, _ testNode, state states.State) {
+func writeDated(t *rapid.T, _ testNode, state saved.RowState) {
 	entry := crdt.Entry{
 		Key:     fmt.Sprintf("%-12s", anyKey.Draw(t, "key")),
 		Version: uint64(time.Now().UnixMilli()),
@@ -341,7 +341,7 @@ func writeDated(t *rapid.T, _ testNode, state states.State) {
 	mustSucceed(t, state.Merge(entry.Append(nil)))
 }
 
-func writeCertificate(t *rapid.T, node testNode, state states.State) {
+func writeCertificate(t *rapid.T, node testNode, state saved.RowState) {
 	store := as[*issuance.Store](t, state)
 	name := anyKey.Draw(t, "name") + ".example"
 	now := time.Now()
@@ -363,7 +363,7 @@ func newRetiredKeys() *retiredkeys.List {
 	return retiredkeys.New(retiredkeys.Config{Now: time.Now, Push: func(string) {}})
 }
 
-func writeRetiredKey(t *rapid.T, _ testNode, state states.State) {
+func writeRetiredKey(t *rapid.T, _ testNode, state saved.RowState) {
 	list := newRetiredKeys()
 	key := bytes.Repeat([]byte(anyKey.Draw(t, "key")), 32)
 	list.Retire(key)
@@ -373,7 +373,7 @@ func writeRetiredKey(t *rapid.T, _ testNode, state states.State) {
 	fetchState(t, state, list.Row().State, nil)
 }
 
-func writeReport(t *rapid.T, node testNode, state states.State) {
+func writeReport(t *rapid.T, node testNode, state saved.RowState) {
 	reports := as[*roster.Roster](t, state)
 	if all := reports.Nodes(); len(all) > 0 && rapid.Bool().Draw(t, "deletes") {
 		reports.Delete(all[0].ID)
@@ -382,7 +382,7 @@ func writeReport(t *rapid.T, node testNode, state states.State) {
 	reports.SetSelf(roster.Node{ID: node.id, Incarnation: 1, Name: node.name, Weight: anyValue.Draw(t, "weight")})
 }
 
-func writeHealth(t *rapid.T, _ testNode, state states.State) {
+func writeHealth(t *rapid.T, _ testNode, state saved.RowState) {
 	reports := as[*health.State](t, state)
 	upstream := anyKey.Draw(t, "upstream")
 	if rapid.Bool().Draw(t, "is a verdict") {
@@ -392,7 +392,7 @@ func writeHealth(t *rapid.T, _ testNode, state states.State) {
 	}
 }
 
-func writeTrial(t *rapid.T, node testNode, state states.State) {
+func writeTrial(t *rapid.T, node testNode, state saved.RowState) {
 	set := as[*trial.Set](t, state)
 	next := &trial.Trial{
 		Number:  uint64(anyValue.Draw(t, "number")),
@@ -413,10 +413,10 @@ func writeTrial(t *rapid.T, node testNode, state states.State) {
 
 // pinsGenerator lets machines join a running node. A replica accepts only the pins that a pinned node has signed, so
 // the empty replica has the founder's pin, as it has after "meshgw join".
-func pinsGenerator(t *testing.T, n *Node, cfg config.Config) generator {
+func pinsGenerator(t *testing.T, n *Node, cfg settings.Config) generator {
 	t.Helper()
 	rows := n.States().Replicated()
-	row := rows[slices.IndexFunc(rows, func(row states.Row) bool { return row.Name == "node-keys" })]
+	row := rows[slices.IndexFunc(rows, func(row saved.Row) bool { return row.Name == "node-keys" })]
 	founded := row.TakeSnapshot().Data
 	var joins [][]byte
 	for _, name := range []string{"x", "y"} {
@@ -424,7 +424,7 @@ func pinsGenerator(t *testing.T, n *Node, cfg config.Config) generator {
 		joins = append(joins, entriesOf(t, row))
 	}
 	return generator{
-		empty: func(testNode) states.Row {
+		empty: func(testNode) saved.Row {
 			enrollment, err := enroll.New(&cfg, time.Now, zerolog.Nop())
 			if err != nil {
 				panic(err)
@@ -435,7 +435,7 @@ func pinsGenerator(t *testing.T, n *Node, cfg config.Config) generator {
 			}
 			return empty
 		},
-		write: func(t *rapid.T, _ testNode, state states.State) {
+		write: func(t *rapid.T, _ testNode, state saved.RowState) {
 			mustSucceed(t, state.Merge(joins[rapid.IntRange(0, len(joins)-1).Draw(t, "join")]))
 		},
 	}

@@ -18,13 +18,13 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/rotating"
-	"github.com/meshgw/meshgw/internal/state/states"
-	"github.com/meshgw/meshgw/logs"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // whileRunning starts a node, calls do once it is ready, and stops it.
-func whileRunning(t *testing.T, cfg config.Config, do func(n *Node)) {
+func whileRunning(t *testing.T, cfg settings.Config, do func(n *Node)) {
 	t.Helper()
 	n := New(cfg, "test", logs.Plain(zerolog.Nop()))
 	ctx, cancel := context.WithCancel(t.Context())
@@ -45,12 +45,12 @@ func whileRunning(t *testing.T, cfg config.Config, do func(n *Node)) {
 }
 
 // encryptedRows returns the rows whose files are encrypted with the gossip key.
-func encryptedRows(n *Node) []states.Row {
-	return slices.DeleteFunc(n.States().Replicated(), func(row states.Row) bool { return !row.Encrypted || row.File == nil })
+func encryptedRows(n *Node) []saved.Row {
+	return slices.DeleteFunc(n.States().Replicated(), func(row saved.Row) bool { return !row.Encrypted || row.File == nil })
 }
 
 // addEntry writes an entry to an encrypted state. It returns bytes by which the entry can be found in the state.
-func addEntry(t *testing.T, n *Node, row states.Row, text string) (marker []byte) {
+func addEntry(t *testing.T, n *Node, row saved.Row, text string) (marker []byte) {
 	t.Helper()
 	var err error
 	marker = []byte(text)
@@ -74,7 +74,7 @@ func addEntry(t *testing.T, n *Node, row states.Row, text string) (marker []byte
 	return marker
 }
 
-func entriesOf(t *testing.T, row states.Row) []byte {
+func entriesOf(t *testing.T, row saved.Row) []byte {
 	t.Helper()
 	entries, err := row.State.Delta(nil)
 	if err != nil {
@@ -140,7 +140,7 @@ func TestEveryEncryptedStateOutlivesStartsWithAWrongGossipKey(t *testing.T) {
 }
 
 // withGossipKey returns cfg with a new keyring file, whose key repeats a letter.
-func withGossipKey(t *testing.T, cfg config.Config, letter string) config.Config {
+func withGossipKey(t *testing.T, cfg settings.Config, letter string) settings.Config {
 	t.Helper()
 	cfg.Gossip.KeyringFile = filepath.Join(t.TempDir(), "keyring.json")
 	key := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte(letter), 32))

@@ -3,7 +3,7 @@ package quota
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 

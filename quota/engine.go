@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
-	"github.com/meshgw/meshgw/quota/wheel"
+	"github.com/meshgw/meshgw/quota/peers"
+
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -29,7 +29,7 @@ type Engine struct {
 	loopMu          sync.Mutex // guards the fields below, which only calls and the requests of startFromRecords use
 	peers           *peers.Set // requests read its RoundTrips without the lock
 	homes           homes
-	wheel           wheel.Wheel[*entry]
+	wheel           Wheel[*entry]
 	outbox          outbox
 	move            move
 	handoverRetries []handoverBatch // by time

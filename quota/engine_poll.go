@@ -4,7 +4,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/wheel"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
@@ -61,7 +60,7 @@ func (e *Engine) visitWoken(now time.Duration, members *membership) {
 		en.wakePending = false
 		after := members.period
 		if !en.isLeased && en.hasInitialTokens(members) {
-			after = rareUseAfter + wheel.Step // the wheel can be early by one step
+			after = rareUseAfter + WheelStep // the wheel can be early by one step
 		}
 		e.schedule(en, now+after)
 		e.passOnSlots(now, en, members)

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 )
 
 // homes is the part of an Engine that acts as home. It has the pools of all keys whose

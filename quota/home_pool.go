@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 )
 
 // keyPool is the pool of a key at its home node: one bucket, and the nodes that hold leases

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
+	_ "github.com/meshgw/meshgw/test/fixedseed"
 )
 
 // The package must not leak goroutines, nor must its tests.

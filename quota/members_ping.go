@@ -3,7 +3,7 @@ package quota
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 )
 
 // measureInterval is how often a home measures the round trip to a node that reports to it. It needs the round

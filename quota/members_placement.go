@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 )
 
 // reachableHome returns the node to report k to: its home or, if that does not answer,

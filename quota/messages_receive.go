@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 )
 
 // departedHome returns the former home of k if it has just left. Its handover usually arrives with its farewell. It may

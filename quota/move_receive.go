@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 )
 
 // A tokenHandover is a rateCount or a quotaCount.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 )
 
 // handoverBatch has handovers that are sent again at a time. The new home drops the

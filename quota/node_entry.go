@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 )
 
 // entry is a key as a node uses it. There may be 200,000 entries, so it is kept small:

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 )
 
 // waiter is a request that waits for the home of one or more of its keys. Limits that

@@ -3,7 +3,7 @@ package quota
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 )
 
 // These timers also determine what package peers knows of a node, so they are defined and explained there.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/quota/internal/peers"
+	"github.com/meshgw/meshgw/quota/peers"
 )
 
 // updateLearning ends the learning of a concurrency limit's pool once all live nodes have reported. A node that has

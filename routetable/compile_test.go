@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 func TestEveryFieldOfAFileReachesTheTable(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/docpage"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
+	"github.com/meshgw/meshgw/test/docpage"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 )
 
 func TestOnlyLimitsOfConcurrencyHaveAQueue(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable"
 )
 

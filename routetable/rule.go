@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable/canonical"
 	"github.com/meshgw/meshgw/routetable/match"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/gaissmai/bart"
 
-	"github.com/meshgw/meshgw/internal/clientaddr"
+	"github.com/meshgw/meshgw/routetable/canonical"
 )
 
 // prefixSet hides bart.Lite. If a field had that type, every package that can reach the field would compile bart's
@@ -24,7 +24,7 @@ type AccessRule struct {
 // Admits reports whether requests from ip are accepted. An unknown client, whose address is "::", passes neither an
 // allow list nor a deny list. It does not allocate.
 func (a *AccessRule) Admits(ip netip.Addr) bool {
-	if ip == clientaddr.Unknown() {
+	if ip == canonical.UnknownClient() {
 		return a.allow == nil && a.deny == nil
 	}
 	if a.deny != nil && a.deny.Lookup(ip) {

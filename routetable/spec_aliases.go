@@ -1,10 +1,10 @@
 package routetable
 
 import (
-	cachespec "github.com/meshgw/meshgw/internal/features/cache/spec"
-	loginspec "github.com/meshgw/meshgw/internal/features/login/spec"
-	filesspec "github.com/meshgw/meshgw/internal/features/staticfiles/spec"
 	"github.com/meshgw/meshgw/internal/text/values"
+	"github.com/meshgw/meshgw/routetable/cachespec"
+	"github.com/meshgw/meshgw/routetable/loginspec"
+	filesspec "github.com/meshgw/meshgw/routetable/staticfilesspec"
 )
 
 // The configuration types of features are declared in internal packages. Other programs build routes

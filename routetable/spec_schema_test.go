@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/docpage"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/docpage"
 )
 
 var update = flag.Bool("update", false, "write schema.json anew")

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable/match"
 )
 

@@ -1,7 +1,7 @@
 package routetable
 
 import (
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable/match"
 )
 

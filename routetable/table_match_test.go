@@ -3,9 +3,9 @@ package routetable_test
 import (
 	"testing"
 
-	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 // fields holds headers and query parameters of a test request.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	cachespec "github.com/meshgw/meshgw/internal/features/cache/spec"
+	"github.com/meshgw/meshgw/routetable/cachespec"
 	"github.com/meshgw/meshgw/routetable/check"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/routetable/canonical"
 	"github.com/meshgw/meshgw/routetable/check"
-	"github.com/meshgw/meshgw/routetable/internal/foreign"
+	"github.com/meshgw/meshgw/routetable/foreign"
 	"github.com/meshgw/meshgw/routetable/match"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 func always(routetable.ID) bool { return true }

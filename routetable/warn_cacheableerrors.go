@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/httpspec/cacheheader"
 	"github.com/meshgw/meshgw/routetable/check"
 )
 
@@ -51,7 +50,7 @@ func longLifetimes(at string, ops *HeaderOps) map[string]Field {
 	}
 	for key, values := range map[string]map[string]string{"set": ops.Set, "add": ops.Add, "set_if_absent": ops.SetIfAbsent} {
 		for name, value := range values {
-			if cacheheader.ControlsCaches([]byte(name)) && hasLongLifetime(value) {
+			if check.ControlsCaches([]byte(name)) && hasLongLifetime(value) {
 				found[at+"."+key+"."+name] = Field{Name: strings.ToLower(name), Value: value}
 			}
 		}

@@ -10,9 +10,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 // slowMatch is a simple implementation of Table.Match to compare with: it gives every match

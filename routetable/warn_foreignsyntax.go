@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/routetable/check"
-	"github.com/meshgw/meshgw/routetable/internal/foreign"
+	"github.com/meshgw/meshgw/routetable/foreign"
 )
 
 // The checks in this file warn of values that are valid as literal text, but have another meaning in other proxies.

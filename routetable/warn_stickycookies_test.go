@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable/routefile"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 func TestUpstreamsThatOverwriteEachOthersCookieGetAWarning(t *testing.T) {

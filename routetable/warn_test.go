@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable/routefile"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 // warningsOf returns the object and the name of each warning about a valid route file.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/meshgw/meshgw/internal/cli"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/internal/text/printable"
 	"github.com/meshgw/meshgw/routetable/routefile"
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/dockertest"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/dockertest"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 func TestCheckTranslatesLabels(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/programs"
+	"github.com/meshgw/meshgw/test/programs"
 )
 
 // asProgram is set in processes that are to be meshgw-docker and not a test.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/testing/dockertest"
-	"github.com/meshgw/meshgw/internal/testing/nodetest"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/dockertest"
+	"github.com/meshgw/meshgw/test/nodetest"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 const (

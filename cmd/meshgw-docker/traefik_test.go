@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"github.com/meshgw/meshgw/internal/testing/dockertest"
-	"github.com/meshgw/meshgw/internal/testing/pki"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/dockertest"
+	"github.com/meshgw/meshgw/test/pki"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/dockertest"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/dockertest"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 // checkWith runs check with Traefik's files, by name, and with the containers' labels, by name. It reports whether check

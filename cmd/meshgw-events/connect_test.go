@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"github.com/meshgw/meshgw/internal/testing/pki"
+	"github.com/meshgw/meshgw/test/pki"
 )
 
 // writeFile returns the path of a new file.

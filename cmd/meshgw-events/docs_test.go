@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 func TestCommandsOfTheManual(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 func TestHeadersArriveAsTheyWereSentEvenAfterADeadLetter(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // full is set at night: more load, and each fault several times.

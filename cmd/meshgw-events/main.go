@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/access"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/publish"
-	"github.com/meshgw/meshgw/internal/cli"
 )
 
 func main() {

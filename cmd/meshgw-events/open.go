@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
+	"github.com/meshgw/meshgw/internal/pemfile"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker/jetstream"

@@ -19,8 +19,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 // rabbitDir is where a RabbitMQ is, as scripts/integration/test-events installs it. Without one, the tests do without RabbitMQ.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 // program is meshgw-events as a user starts it.

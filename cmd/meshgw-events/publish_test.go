@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // stored returns the messages of a stream.

@@ -17,10 +17,10 @@ import (
 	"github.com/valyala/fasthttp"
 	"github.com/valyala/fasthttp/fasthttpadaptor"
 
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/access"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/publish"
-	"github.com/meshgw/meshgw/internal/cli"
 	"github.com/meshgw/meshgw/internal/version"
 )
 

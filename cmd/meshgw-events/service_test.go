@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 // service takes events. It can go away and come back.

@@ -28,7 +28,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/cli"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/controller"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"

@@ -17,10 +17,10 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/xds"
 
-	"github.com/meshgw/meshgw/internal/testing/grpctest"
-	"github.com/meshgw/meshgw/internal/testing/nodetest"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/grpctest"
+	"github.com/meshgw/meshgw/test/nodetest"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 // startNode starts a node and waits until it serves. To form a mesh, pass --join.

@@ -22,8 +22,8 @@ import (
 	"google.golang.org/grpc/resolver/manual"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/testing/nodetest"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/nodetest"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // load is a steady load of calls.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/programs"
+	"github.com/meshgw/meshgw/test/programs"
 )
 
 // These tests run meshgw-xds and the nodes as processes of their own, on loopback, with clients of grpc-go. The benchmarks

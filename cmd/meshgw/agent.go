@@ -15,14 +15,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/meshgw/meshgw/internal/enroll/membership"
-	"github.com/meshgw/meshgw/internal/sched/background"
+	"github.com/meshgw/meshgw/internal/sched"
+	"github.com/meshgw/meshgw/internal/telemetry"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/internal/version"
-	"github.com/meshgw/meshgw/logs"
 	"github.com/meshgw/meshgw/node"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/node/enroll/membership"
 	"github.com/meshgw/meshgw/node/machine"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 func agentCommand() *cobra.Command {
@@ -50,7 +50,7 @@ not change the data directory, so you can run it beside a running node.`,
 	only := cmd.Flags().Bool("check", false,
 		"check the settings and the files that they refer to, but do not start the node")
 	given := map[string][]string{}
-	for _, s := range config.Settings() {
+	for _, s := range settings.Settings() {
 		addSetting(cmd, s, given)
 	}
 	groupFlagsInHelp(cmd)
@@ -65,7 +65,7 @@ not change the data directory, so you can run it beside a running node.`,
 		if *only {
 			return checkAgent(given, *file, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		}
-		settings := &config.Sources{Flags: given, Environ: os.Environ(), File: *file}
+		settings := &settings.Sources{Flags: given, Environ: os.Environ(), File: *file}
 		cfg, err := settings.Load()
 		if err != nil {
 			return err
@@ -77,7 +77,7 @@ not change the data directory, so you can run it beside a running node.`,
 
 // addSetting adds the flag of a setting. It keeps the value as text: config.Load checks
 // all settings together, from flags, environment and file.
-func addSetting(cmd *cobra.Command, s config.Setting, given map[string][]string) {
+func addSetting(cmd *cobra.Command, s settings.Setting, given map[string][]string) {
 	usage := s.Help + " [" + s.Key + "]"
 	if s.Absent != "" {
 		usage += " (default: " + s.Absent + ")"
@@ -91,7 +91,7 @@ func addSetting(cmd *cobra.Command, s config.Setting, given map[string][]string)
 }
 
 type settingFlag struct {
-	setting config.Setting
+	setting settings.Setting
 	given   map[string][]string
 }
 
@@ -113,11 +113,11 @@ func (f settingFlag) Type() string {
 
 // runLogged runs a node and its log writer. It ignores SIGPIPE: if the program that reads
 // the log exits, log lines are lost, but the node keeps running.
-func runLogged(ctx context.Context, cfg config.Config, settings *config.Sources, stderr io.Writer) error {
+func runLogged(ctx context.Context, cfg settings.Config, settings *settings.Sources, stderr io.Writer) error {
 	signal.Ignore(syscall.SIGPIPE)
 	defer signal.Reset(syscall.SIGPIPE)
 	machine.BoundMemory()
-	defer background.Enable()()
+	defer sched.EnableYielding()()
 	lines := new(telemetry.Lines)
 	log, err := openLog(&cfg, stderr, lines)
 	if err != nil {
@@ -136,7 +136,7 @@ func runLogged(ctx context.Context, cfg config.Config, settings *config.Sources,
 
 // startWarnings returns the warnings about the settings. There are none if the data directory is out of reach,
 // because a member's keyring is then unknown, and the start fails with an error about the directory.
-func startWarnings(cfg config.Config) []string {
+func startWarnings(cfg settings.Config) []string {
 	_, err := os.Stat(filepath.Join(cfg.DataDir, membership.KeyringFile))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil

@@ -7,13 +7,13 @@ import (
 	"syscall"
 
 	"github.com/meshgw/meshgw/node"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/routetable/routefile"
 )
 
 // checkAgent checks what a node would start with. It prints warnings and returns the mistakes.
 func checkAgent(flags map[string][]string, file string, stdout, stderr io.Writer) error {
-	cfg, err := config.Load(flags, os.Environ(), file)
+	cfg, err := settings.Load(flags, os.Environ(), file)
 	if err != nil {
 		return err
 	}

@@ -13,27 +13,27 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/logfile"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/internal/text/printable"
-	"github.com/meshgw/meshgw/logs"
-	"github.com/meshgw/meshgw/node/config"
+
 	"github.com/meshgw/meshgw/node/machine"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // agentLog is the log of a node, together with the file of its access log.
 type agentLog struct {
 	*logs.Log
-	file *logfile.File // nil if requests are logged to standard error
+	file *logs.File // nil if requests are logged to standard error
 }
 
 // openLog opens the log of a node. Events are also written to lines.
-func openLog(cfg *config.Config, stderr, lines io.Writer) (*agentLog, error) {
+func openLog(cfg *settings.Config, stderr, lines io.Writer) (*agentLog, error) {
 	open := logConfig(cfg.Log, stderr)
 	open.Also = lines
 	if cfg.Log.AccessFile == "" {
 		return &agentLog{Log: logs.Open(stderr, open)}, nil
 	}
-	file, err := logfile.Open(cfg.Log.AccessFile)
+	file, err := logs.OpenFile(cfg.Log.AccessFile)
 	if err != nil {
 		return nil, fmt.Errorf("access log: %w", err)
 	}
@@ -90,7 +90,7 @@ func checkWritable(path string) error {
 }
 
 // logConfig returns the level and the format of what a node writes to w.
-func logConfig(cfg config.Log, w io.Writer) logs.Config {
+func logConfig(cfg settings.Log, w io.Writer) logs.Config {
 	terminal := isTerminal(w)
 	open := logs.Config{Level: cfg.Level}
 	if f, ok := w.(*os.File); ok {

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/backup"
+	"github.com/meshgw/meshgw/node/backup"
 )
 
 const (

@@ -17,9 +17,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
-	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/pemfile"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 const (
@@ -82,7 +82,7 @@ func certNodeCommand() *cobra.Command {
 	lifetime := cmd.Flags().Duration("for", nodeLifetime, "how long the certificate is valid")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := args[0]
-		if err := config.CheckNodeName(name); err != nil {
+		if err := settings.CheckNodeName(name); err != nil {
 			return fmt.Errorf("%w: node name %w", errUsage, err)
 		}
 		*out = cmp.Or(*out, name+".pem")

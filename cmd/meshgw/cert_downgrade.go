@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/internal/enroll/membership"
-	"github.com/meshgw/meshgw/internal/state/keyring"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/gossip/keyring"
 	"github.com/meshgw/meshgw/node/certificates"
+	"github.com/meshgw/meshgw/node/enroll/membership"
 )
 
 func certDowngradeCommand() *cobra.Command {

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
+	"github.com/meshgw/meshgw/internal/pemfile"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 )
 

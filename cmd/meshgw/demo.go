@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/cmd/meshgw/internal/demo"
-	"github.com/meshgw/meshgw/internal/cli"
 )
 
 func demoCommand() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/cli"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 )
 
 func endpointSetCommand() *cobra.Command {

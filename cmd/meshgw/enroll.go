@@ -14,12 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/internal/enroll"
-	"github.com/meshgw/meshgw/internal/enroll/setup"
-	"github.com/meshgw/meshgw/internal/text/envvar"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/internal/text/textfile"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/node/enroll"
+	"github.com/meshgw/meshgw/node/enroll/setup"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 func initCommand() *cobra.Command {
@@ -122,7 +121,7 @@ func addSetupFlags(cmd *cobra.Command, more ...string) func() setup.Options {
 		defaults["profile"] = "the profile of the inviting node"
 	}
 	given := map[string][]string{}
-	for _, s := range config.Settings() {
+	for _, s := range settings.Settings() {
 		if absent := defaults[s.Flag]; absent != "" {
 			s.Default = ""
 			s.Absent = absent
@@ -134,7 +133,7 @@ func addSetupFlags(cmd *cobra.Command, more ...string) func() setup.Options {
 	return func() setup.Options {
 		addEnvironment(given, flags, cmd.ErrOrStderr())
 		return setup.Options{
-			Config:  cmp.Or(*file, envvar.Bare(os.Getenv("MESHGW_CONFIG"))),
+			Config:  cmp.Or(*file, settings.BareValue(os.Getenv("MESHGW_CONFIG"))),
 			Flags:   given,
 			Environ: os.Environ(),
 			NoStart: *noStart,
@@ -145,8 +144,8 @@ func addSetupFlags(cmd *cobra.Command, more ...string) func() setup.Options {
 // addEnvironment adds the variables of the offered flags to given, and names the variables of all other settings. Those
 // are not stored, because they can be secret and all users can read the settings file.
 func addEnvironment(given map[string][]string, offered []string, warnings io.Writer) {
-	for _, s := range config.Settings() {
-		value := envvar.Bare(os.Getenv(s.Env()))
+	for _, s := range settings.Settings() {
+		value := settings.BareValue(os.Getenv(s.Env()))
 		switch {
 		case value == "" || given[s.Flag] != nil:
 		case s.Flag == "admin":

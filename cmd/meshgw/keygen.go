@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/cmd/meshgw/internal/kubesecret"
-	"github.com/meshgw/meshgw/internal/cli"
 )
 
 const gossipKeySize = 32 // AES-256

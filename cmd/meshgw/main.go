@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 func main() { cli.Main(run) }
@@ -37,7 +37,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	refused, _ := errors.AsType[*api.Problem](err)
 	if errors.Is(err, errUsage) ||
-		errors.Is(err, config.ErrSettings) ||
+		errors.Is(err, settings.ErrSettings) ||
 		errors.Is(err, api.ErrUnreachable) ||
 		refused.IsBadRequest() {
 		return exitUsage
@@ -81,9 +81,9 @@ func printError(stderr io.Writer, err error) {
 		text = multiline(regexp.MustCompile(`\n(\S)`).ReplaceAllString(string(text), "\n  $1"))
 	}
 	switch {
-	case errors.Is(err, config.ErrSettings):
+	case errors.Is(err, settings.ErrSettings):
 		printf(stderr, "meshgw: invalid settings:\n%s\n", text)
-	case errors.Is(err, config.ErrRefused):
+	case errors.Is(err, settings.ErrRefused):
 		printf(stderr, "meshgw: refused to start:\n%s\n", text)
 	default:
 		printf(stderr, "meshgw: %s\n", text)

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/meshgw/meshgw/internal/testing/docpage"
+	"github.com/meshgw/meshgw/test/docpage"
 )
 
 var update = flag.Bool("update", false, "rewrite the parts of the docs that are made from the code")

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
+	config "github.com/meshgw/meshgw/node/settings"
 )
 
 func reloadCommand() *cobra.Command {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/text/printable"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable"
 )
 

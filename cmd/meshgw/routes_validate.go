@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/meshgw/meshgw/internal/cli"
-	"github.com/meshgw/meshgw/internal/features/login"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/dataplane/feature/login"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
 )

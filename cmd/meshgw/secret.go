@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/auth"
-	"github.com/meshgw/meshgw/internal/boundsecret"
-	"github.com/meshgw/meshgw/internal/cli"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/internal/files"
+	"github.com/meshgw/meshgw/routetable/boundsecret"
 )
 
 func secretCommand() *cobra.Command {

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/billing"
+	"github.com/meshgw/meshgw/quota/billing"
 )
 
 func tenantUsageCommand() *cobra.Command {

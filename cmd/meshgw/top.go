@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/cli"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 )
 
 func topCommand() *cobra.Command {

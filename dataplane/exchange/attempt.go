@@ -3,10 +3,10 @@ package exchange
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
-	"github.com/meshgw/meshgw/dataplane/grpc"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/grpc"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 )
 
 // MinBodyRate is the lowest average rate of a request body in bytes per second, unless timeouts.idle is

@@ -3,7 +3,7 @@ package exchange
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/grpc"
+	"github.com/meshgw/meshgw/dataplane/protocol/grpc"
 )
 
 // ResponseTimeout is how long after Start the response head is due; 0 = never. A gRPC call has its

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 )
 
 // DisconnectPoll is the time between checks of waiting clients.

@@ -1,6 +1,6 @@
 package exchange
 
-import "github.com/meshgw/meshgw/dataplane/message"
+import "github.com/meshgw/meshgw/dataplane/protocol/message"
 
 // IsErrorOfGateway reports whether the response of the last attempt is an error that another gateway of the
 // mesh has made, and not a response of its endpoints.

@@ -5,8 +5,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/internal/credentials"
+	"github.com/meshgw/meshgw/dataplane/credentials"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/routetable/match"
 )
 

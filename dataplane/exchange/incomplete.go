@@ -3,7 +3,7 @@ package exchange
 import (
 	"errors"
 
-	"github.com/meshgw/meshgw/dataplane/http2"
+	"github.com/meshgw/meshgw/dataplane/protocol/http2"
 	"github.com/meshgw/meshgw/failover"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/credentials"
+	"github.com/meshgw/meshgw/dataplane/credentials"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/internal/limitwaits"
+	"github.com/meshgw/meshgw/internal/telemetry/limitwaits"
 	"github.com/meshgw/meshgw/quota"
 )
 

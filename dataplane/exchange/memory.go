@@ -3,7 +3,7 @@ package exchange
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/internal/budget"
+	"github.com/meshgw/meshgw/dataplane/budget"
 )
 
 // ReserveResponse counts cost bytes for a response that a slow client may hold for long, and reports whether they fit.

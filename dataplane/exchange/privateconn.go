@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 )
 
 // PrivateConn is a connection to an endpoint that serves one client connection. NTLM and Kerberos

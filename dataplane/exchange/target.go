@@ -3,7 +3,7 @@ package exchange
 import (
 	"bytes"
 
-	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/routetable/canonical"
 )
 

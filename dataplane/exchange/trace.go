@@ -1,6 +1,6 @@
 package exchange
 
-import "github.com/meshgw/meshgw/dataplane/ids"
+import "github.com/meshgw/meshgw/dataplane/protocol/ids"
 
 // BeginSideRequest gives x the trace context of a side request that has no Exchange of its own. The caller writes
 // that request's headers, and then passes the result to EndSideRequest.

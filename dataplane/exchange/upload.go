@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/problem"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 )
 
 // IsBodyUnsent reports whether the request has a body that was never sent to the endpoint. Then

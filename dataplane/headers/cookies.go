@@ -3,7 +3,7 @@ package headers
 import (
 	"bytes"
 
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
 // appendVisibleCookies appends a Cookie header without the cookies that Decision.HiddenCookies names by prefix. It

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/http2"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/http2"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
 // gatewayHeaders are the headers that the gateway adds to responses, made once.

@@ -7,12 +7,12 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/link"
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/dataplane/pause"
+	"github.com/meshgw/meshgw/dataplane/protocol/link"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
+	"github.com/meshgw/meshgw/internal/sched/pause"
 	"github.com/meshgw/meshgw/routetable/canonical"
 )
 

@@ -3,8 +3,8 @@ package headers
 import (
 	"bytes"
 
+	"github.com/meshgw/meshgw/dataplane/credentials"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/internal/credentials"
 )
 
 // appendPassedKeys appends the API keys of a route with pass_query to a request line that ends with the target.

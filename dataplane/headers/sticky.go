@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/internal/sessionid"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
+
 	"github.com/meshgw/meshgw/dataplane/live"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -20,7 +20,7 @@ func appendClientField(b []byte, x *exchange.Exchange, e *endpoint.Endpoint, f *
 	if x.SessionHeader == "" || e.Gateway != "" || !message.EqualFold(f.Name, x.SessionHeader) {
 		return f.AppendTo(b)
 	}
-	_, id := sessionid.Unwrap(f.Value)
+	_, id := exchange.UnwrapSessionID(f.Value)
 	return message.AppendField(b, f.Name, id)
 }
 
@@ -51,7 +51,7 @@ func (h *Writer) wrapSessionID(fields []message.Field, x *exchange.Exchange, hea
 	}
 	for i := range fields {
 		if f := &fields[i]; len(f.Value) > 0 && message.EqualFold(f.Name, header) {
-			f.Value = sessionid.Wrap(name, f.Value)
+			f.Value = exchange.WrapSessionID(name, f.Value)
 		}
 	}
 }

@@ -1,8 +1,8 @@
 package live
 
 import (
-	"github.com/meshgw/meshgw/auth"
-	"github.com/meshgw/meshgw/internal/credentials"
+	"github.com/meshgw/meshgw/dataplane/credentials"
+	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/meshgw/meshgw/auth"
-	"github.com/meshgw/meshgw/dataplane/dial"
-	"github.com/meshgw/meshgw/dataplane/discovery"
-	"github.com/meshgw/meshgw/dataplane/message"
-	"github.com/meshgw/meshgw/internal/credentials"
+	"github.com/meshgw/meshgw/dataplane/credentials"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/upstream/dial"
+	"github.com/meshgw/meshgw/dataplane/upstream/discovery"
+	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"github.com/meshgw/meshgw/dataplane/discovery"
-	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/dataplane/upstream/discovery"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -3,7 +3,7 @@ package live
 import (
 	"slices"
 
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
-	"github.com/meshgw/meshgw/dataplane/internal/reach"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
+	"github.com/meshgw/meshgw/dataplane/upstream/linkmonitor"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -67,12 +67,12 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 	}
 	var returning []string
 	for i, name := range names {
-		switch g.planner.links.State(now, reach.Gateway{Name: name, Address: mesh.Links[name]}) {
-		case reach.Unreachable:
+		switch g.planner.links.State(now, linkmonitor.Gateway{Name: name, Address: mesh.Links[name]}) {
+		case linkmonitor.Unreachable:
 			offers[i].Ready = false // so that a reachable gateway is used even if it is draining
-		case reach.Returning:
+		case linkmonitor.Returning:
 			returning = append(returning, name)
-		case reach.Reachable:
+		case linkmonitor.Reachable:
 		}
 	}
 	weights := failover.GatewayWeights(offers)
@@ -228,7 +228,7 @@ func (g *regionGateways) replace(u *Upstream, mesh *Mesh, names []string, weight
 // newGateway returns the node called name as a remote gateway to u. Its link listener is at
 // hostPort.
 func (p *Planner) newGateway(u *Upstream, name, hostPort, region string) *endpoint.Endpoint {
-	g := reach.Gateway{Name: name, Address: hostPort}
+	g := linkmonitor.Gateway{Name: name, Address: hostPort}
 	dial := func(protocol routetable.Protocol) upstream.Dialer {
 		connect := func(ctx context.Context) (net.Conn, error) { return p.dialLink(ctx, g, protocol) }
 		return func(ctx context.Context) (net.Conn, error) { return p.links.Connect(ctx, g, connect) }

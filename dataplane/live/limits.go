@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/internal/statuscount"
-	"github.com/meshgw/meshgw/internal/limitwaits"
+	"github.com/meshgw/meshgw/dataplane/live/statuscount"
+	"github.com/meshgw/meshgw/internal/telemetry/limitwaits"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
 )

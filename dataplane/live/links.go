@@ -4,22 +4,22 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
-	"github.com/meshgw/meshgw/dataplane/internal/reach"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
+	"github.com/meshgw/meshgw/dataplane/upstream/linkmonitor"
 )
 
 // linkPools has the connections to each remote gateway, which all upstreams share. It is safe for concurrent use.
 type linkPools struct {
 	mu        sync.Mutex // guards the rest
-	byGateway map[reach.Gateway]*endpoint.Link
+	byGateway map[linkmonitor.Gateway]*endpoint.Link
 }
 
 // get returns the link to a gateway. If there is none, it calls create.
-func (l *linkPools) get(g reach.Gateway, create func() *endpoint.Link) *endpoint.Link {
+func (l *linkPools) get(g linkmonitor.Gateway, create func() *endpoint.Link) *endpoint.Link {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.byGateway == nil {
-		l.byGateway = map[reach.Gateway]*endpoint.Link{}
+		l.byGateway = map[linkmonitor.Gateway]*endpoint.Link{}
 	}
 	if l.byGateway[g] == nil {
 		l.byGateway[g] = create()

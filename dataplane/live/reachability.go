@@ -6,20 +6,20 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
-	"github.com/meshgw/meshgw/dataplane/internal/reach"
-	"github.com/meshgw/meshgw/dataplane/internal/tlsconn"
-	"github.com/meshgw/meshgw/dataplane/pause"
+	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
+	"github.com/meshgw/meshgw/dataplane/upstream/linkmonitor"
+	"github.com/meshgw/meshgw/internal/sched/pause"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // newMonitor returns the monitor that tells all upstreams which remote gateways this node can reach.
-func (p *Planner) newMonitor() *reach.Monitor {
-	return reach.NewMonitor(reach.Config{
+func (p *Planner) newMonitor() *linkmonitor.Monitor {
+	return linkmonitor.NewMonitor(linkmonitor.Config{
 		Spawn:  p.node.Spawn,
 		Pauses: p.node.Pauses,
 		Log:    p.log,
-		Dial: func(ctx context.Context, g reach.Gateway) (net.Conn, error) {
+		Dial: func(ctx context.Context, g linkmonitor.Gateway) (net.Conn, error) {
 			return p.dialLink(ctx, g, routetable.H2)
 		},
 	})
@@ -34,7 +34,7 @@ func (p *Planner) SetMesh(m *Mesh) {
 
 // CheckLink returns why the link of the named gateway is unreachable, or nil.
 func (p *Planner) CheckLink(ctx context.Context, name, address string) error {
-	return p.links.Check(ctx, reach.Gateway{Name: name, Address: address})
+	return p.links.Check(ctx, linkmonitor.Gateway{Name: name, Address: address})
 }
 
 // Close stops watching the links to remote gateways, and closes their idle connections.
@@ -49,14 +49,14 @@ func (p *Planner) revision() uint64 {
 }
 
 // dialLink connects to the link listener of a remote gateway.
-func (p *Planner) dialLink(ctx context.Context, g reach.Gateway, protocol routetable.Protocol) (net.Conn, error) {
+func (p *Planner) dialLink(ctx context.Context, g linkmonitor.Gateway, protocol routetable.Protocol) (net.Conn, error) {
 	c, err := p.node.Dialer.Unchecked(ctx, g.Address)
 	secure := p.link(g.Name) // asked for each connection, because certificates are renewed
 	if err != nil || secure == nil {
 		return c, err
 	}
 	secure.NextProtos = endpoint.ALPN(protocol)
-	t := tlsconn.Client(c, secure, p.node.Pauses)
+	t := socket.TLSClient(c, secure, p.node.Pauses)
 	if err := t.HandshakeContext(ctx); err != nil {
 		_ = c.Close()
 		return nil, err
@@ -64,8 +64,8 @@ func (p *Planner) dialLink(ctx context.Context, g reach.Gateway, protocol routet
 	return t, nil
 }
 
-func gatewayOf(e *endpoint.Endpoint) reach.Gateway {
-	return reach.Gateway{Name: e.Gateway, Address: e.Address.HostPort}
+func gatewayOf(e *endpoint.Endpoint) linkmonitor.Gateway {
+	return linkmonitor.Gateway{Name: e.Gateway, Address: e.Address.HostPort}
 }
 
 // applyReachability takes an upstream's remote gateway out of service while this node cannot reach the gateway.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
-	"github.com/meshgw/meshgw/dataplane/internal/reach"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
+	"github.com/meshgw/meshgw/dataplane/upstream/linkmonitor"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/spill"
+	"github.com/meshgw/meshgw/failover/spill"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -35,7 +35,7 @@ type Planner struct {
 	link      func(node string) *tls.Config // see dataplane.Config.Link
 	log       zerolog.Logger
 	standby   standby
-	links     *reach.Monitor
+	links     *linkmonitor.Monitor
 	pools     linkPools
 	isDrained atomic.Pointer[func(region, upstream string) bool] // see AvoidRegions
 	drains    atomic.Uint64                                      // counts the calls of AvoidRegions

@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/sched/background"
+	"github.com/meshgw/meshgw/internal/sched"
 )
 
 // An upstream rests while the periodic work could neither learn nor change anything about it, and that work then skips
@@ -85,7 +85,7 @@ func (p *Planner) CurrentPlan(now time.Time, u *Upstream) *RegionPlan {
 	if len(plan.Regions) == 1 || !u.isResting() || plan.isRecent(now, p.revision()) {
 		return plan
 	}
-	background.Yield()
+	sched.Yield()
 	plan = p.UpdatePlan(now, u)
 	if !plan.isSettled() {
 		p.endRest(u)

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/spill"
+	"github.com/meshgw/meshgw/failover/spill"
 	"github.com/meshgw/meshgw/routetable"
 )
 

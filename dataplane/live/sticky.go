@@ -6,7 +6,7 @@ import (
 	"encoding/base64"
 	"slices"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/quota"
 )
 

@@ -12,13 +12,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/internal/ratelimit"
 	"github.com/meshgw/meshgw/dataplane/metrics"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/sched/background"
+	"github.com/meshgw/meshgw/internal/sched"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/telemetry"
 )
 
 // Table is a route table with the live state that its requests need. It is made
@@ -30,7 +29,7 @@ type Table struct {
 	UpstreamByName map[string]*Upstream    // by name
 	Limits         []*Limit                // by LimitRule.Index, then those of tenants, tenant_rates and plan_rates
 	Tenants        []*Tenant               // by TenantRule.Index
-	Descriptors    ratelimit.Tree[Limit]   // limits for clients of the rate limit service
+	Descriptors    DescriptorTree[Limit]   // limits for clients of the rate limit service
 	authServices   map[string]*AuthService // by URL
 	Trial          *Trial                  // a table on trial beside this one; nil = none
 
@@ -191,7 +190,7 @@ func (b *Builder) upstream(service *routetable.Service, old *Table, removed remo
 	u := b.Regions.newUpstream(service, previous)
 	if u != previous {
 		b.completeUpstream(u)
-		background.Yield()
+		sched.Yield()
 	}
 	return u
 }

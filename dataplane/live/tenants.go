@@ -1,7 +1,7 @@
 package live
 
 import (
-	"github.com/meshgw/meshgw/auth"
+	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/trial"
+	"github.com/meshgw/meshgw/routetable/trial"
 )
 
 // TrialTable is a route table that some clients get instead of the one in use.

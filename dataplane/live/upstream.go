@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/endpoint"
 	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/spill"
+	"github.com/meshgw/meshgw/failover/spill"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/meshgw/meshgw/internal/sched/background"
+	"github.com/meshgw/meshgw/internal/sched"
 )
 
 // buckets are the upper bounds of duration buckets, in ns: 1e6 is 1 ms.
@@ -79,7 +79,7 @@ func (h *histograms) Describe(to chan<- *prometheus.Desc) { to <- h.desc }
 // Collect implements prometheus.Collector.
 func (h *histograms) Collect(to chan<- prometheus.Metric) {
 	for value, one := range h.all.Range {
-		background.Yield()
+		sched.Yield()
 		to <- one.(*Histogram).metric(h.desc, value.(string))
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/meshgw/meshgw/dataplane/socket"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // listenPlainly returns a listener without the options of socket.Listen, like a socket from systemd.

@@ -3,8 +3,8 @@ package upstream
 import (
 	"sync"
 
-	"github.com/meshgw/meshgw/dataplane/internal/budget"
-	"github.com/meshgw/meshgw/dataplane/internal/tlsconn"
+	"github.com/meshgw/meshgw/dataplane/budget"
+	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
 // SmallBufferSize is how many bytes of a response are read at a time, unless the response arrives fast
@@ -49,7 +49,7 @@ func (c *Conn) ExpectStream() int64 {
 // chargeTLSInput pays for what the buffer of TLS has grown by.
 func (c *Conn) chargeTLSInput() {
 	paid := &c.tlsInput
-	if grown := tlsconn.InputSize(c.tls) - paid.covered; grown > 0 && c.account != nil {
+	if grown := socket.TLSInputSize(c.tls) - paid.covered; grown > 0 && c.account != nil {
 		c.account.Add(max(0, grown-paid.advance))
 		paid.covered += grown
 		paid.advance = max(0, paid.advance-grown)

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/pause"
+	"github.com/meshgw/meshgw/internal/sched/pause"
 )
 
 // The errors of a Call whose request was not sent. They are wrapped together with their cause.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"os"
 
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
 // IsClosed reports whether err means that the connection was closed.

@@ -11,9 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/internal/budget"
-	"github.com/meshgw/meshgw/dataplane/internal/headlimit"
-	"github.com/meshgw/meshgw/dataplane/internal/tlsconn"
+	"github.com/meshgw/meshgw/dataplane/budget"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 
@@ -249,7 +248,7 @@ var errNotIdle = errors.New("the endpoint has closed the idle connection, or sen
 func (c *Conn) isIdle() (idle bool) {
 	switch {
 	case c.tls != nil:
-		return tlsconn.IsIdle(c.tls)
+		return socket.IsTLSIdle(c.tls)
 	case c.raw == nil:
 		return true
 	}
@@ -352,7 +351,7 @@ func (c *Conn) fill() error {
 		case len(buf) == SmallBufferSize:
 			buf = c.enlargeBuffer()
 		default:
-			return headlimit.ErrExceeded
+			return message.ErrHeadTooLarge
 		}
 	}
 	n, err := c.Read(buf[c.w:])
@@ -416,7 +415,7 @@ func (c *Conn) readHead() ([]byte, error) {
 			return c.take(end), nil
 		}
 		if len(view) > maxHead {
-			return nil, headlimit.ErrExceeded
+			return nil, message.ErrHeadTooLarge
 		}
 		if err := c.fill(); err != nil {
 			return nil, err

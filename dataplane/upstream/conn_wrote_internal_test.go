@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // A request over a connection that the endpoint has reset is known not to have been begun.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/pause"
+	"github.com/meshgw/meshgw/internal/sched/pause"
 )
 
 // If a passed deadline is noticed much later, the process was paused in between. Data

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
+	_ "github.com/meshgw/meshgw/test/fixedseed"
 )
 
 var emptyLine = regexp.MustCompile("\n\r?\n")

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/http2"
+	"github.com/meshgw/meshgw/dataplane/protocol/http2"
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/net/http2"
 
-	ours "github.com/meshgw/meshgw/dataplane/http2"
+	ours "github.com/meshgw/meshgw/dataplane/protocol/http2"
 )
 
 // Servers of gRPC end a connection with "too many pings" after three PINGs that come

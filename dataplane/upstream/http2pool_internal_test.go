@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/net/http2"
 
-	ours "github.com/meshgw/meshgw/dataplane/http2"
+	ours "github.com/meshgw/meshgw/dataplane/protocol/http2"
 
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // silentPeer is an endpoint that tells its settings and then nothing more.

@@ -7,8 +7,8 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/meshgw/meshgw/dataplane/http2"
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/http2"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
 // RoundTrip performs the reserved exchange for callers that use net/http: health checks

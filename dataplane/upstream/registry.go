@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/meshgw/meshgw/dataplane/internal/budget"
-	"github.com/meshgw/meshgw/dataplane/pause"
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/socket"
+	"github.com/meshgw/meshgw/internal/sched/pause"
 )
 
 // Registry has all open connections to endpoints, so that a shutdown can close them

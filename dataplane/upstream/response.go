@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
 var errResponseTooLarge = errors.New("response too large")

@@ -3,7 +3,7 @@ package upstream
 import (
 	"net"
 
-	"github.com/meshgw/meshgw/dataplane/internal/bulk"
+	"github.com/meshgw/meshgw/dataplane/socket/bulk"
 )
 
 // SpliceTo lets the kernel forward a body of known length, for as long as much of it has arrived and the connection to

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
+	_ "github.com/meshgw/meshgw/test/fixedseed"
 )
 
 func TestMessagesDecodeAsEncoded(t *testing.T) {

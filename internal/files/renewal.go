@@ -3,7 +3,7 @@ package files
 import (
 	"crypto/tls"
 
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
+	"github.com/meshgw/meshgw/internal/pemfile"
 )
 
 // ValidPair is a certificate with its key, and the paths from which the two were read.

@@ -12,10 +12,10 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/ban"
-	"github.com/meshgw/meshgw/internal/sched/loop"
+
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/node/datadir"
 )
 
 const file = "bans.snapshot"
@@ -31,13 +31,13 @@ type Config struct {
 // data plane. It is safe for concurrent use.
 type Bans struct {
 	cfg     Config
-	list    *ban.List
+	list    *List
 	file    *saved.File
 	log     zerolog.Logger
 	changed chan struct{} // gossip has changed the list
 
-	set    atomic.Pointer[ban.Set] // never nil
-	active atomic.Int64            // bans in force
+	set    atomic.Pointer[Set] // never nil
+	active atomic.Int64        // bans in force
 
 	// enforceMu is held from reading the list until it is published, so that an older list never replaces a
 	// newer list.
@@ -58,7 +58,7 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Bans, error) {
 func NewEmpty() *Bans { return newBans(Config{Now: time.Now}, zerolog.Nop()) }
 
 func newBans(cfg Config, log zerolog.Logger) *Bans {
-	b := &Bans{cfg: cfg, list: ban.NewList(), log: log, changed: make(chan struct{}, 1)}
+	b := &Bans{cfg: cfg, list: NewList(), log: log, changed: make(chan struct{}, 1)}
 	b.file = saved.NewFile(saved.Content{ // without a digest, because the snapshot has the remaining time of each ban
 		Name:     file,
 		Snapshot: func() []byte { return b.list.Snapshot(time.Now()) },
@@ -174,7 +174,7 @@ func (b *Bans) Bans() []api.Ban {
 
 // Ban bans a network on all nodes for a limited time.
 func (b *Bans) Ban(ask api.BanRequest, by string) (api.Ban, error) {
-	p, err := ban.ParsePrefix(ask.CIDR)
+	p, err := ParsePrefix(ask.CIDR)
 	if err != nil {
 		return api.Ban{}, api.NewProblem(http.StatusUnprocessableEntity, "cidr: %v", err)
 	}
@@ -182,7 +182,7 @@ func (b *Bans) Ban(ask api.BanRequest, by string) (api.Ban, error) {
 	if err != nil {
 		return api.Ban{}, api.NewProblem(http.StatusUnprocessableEntity, "for: %v", err)
 	}
-	banned := ban.Ban{
+	banned := Ban{
 		Prefix: p,
 		For:    d,
 		Left:   d,
@@ -192,12 +192,12 @@ func (b *Bans) Ban(ask api.BanRequest, by string) (api.Ban, error) {
 		At:     b.cfg.Now().UTC(),
 	}
 	switch err := b.commit(p, func() ([]byte, error) { return b.list.PreparePut(time.Now(), banned) }); {
-	case errors.Is(err, ban.ErrFull):
+	case errors.Is(err, ErrFull):
 		return api.Ban{}, api.NewProblem(
 			http.StatusConflict,
 			"%v: %d; to block networks permanently, use access.deny in the route file",
 			err,
-			ban.MaxBans,
+			MaxBans,
 		)
 	case err != nil:
 		return api.Ban{}, saved.Problem("ban of "+p.String(), err)
@@ -213,11 +213,11 @@ func (b *Bans) Ban(ask api.BanRequest, by string) (api.Ban, error) {
 
 // Unban ends a ban early.
 func (b *Bans) Unban(cidr, by string) (api.Ban, error) {
-	p, err := ban.ParsePrefix(cidr)
+	p, err := ParsePrefix(cidr)
 	if err != nil {
 		return api.Ban{}, api.NewProblem(http.StatusUnprocessableEntity, "cidr: %v", err)
 	}
-	var lifted ban.Ban
+	var lifted Ban
 	err = b.commit(p, func() (change []byte, err error) {
 		if lifted, change = b.list.PrepareRemove(time.Now(), p); change == nil {
 			return nil, errNotBanned
@@ -246,7 +246,7 @@ func (b *Bans) commit(p netip.Prefix, prepare func() ([]byte, error)) error {
 	return err
 }
 
-func apiBan(b ban.Ban) api.Ban {
+func apiBan(b Ban) api.Ban {
 	return api.Ban{
 		CIDR:       b.Prefix.String(),
 		ForMillis:  b.For.Milliseconds(),

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 func TestAnAuthorityCannotSendWithoutEnd(t *testing.T) {
@@ -37,7 +37,7 @@ func TestAnAuthorityCannotSendWithoutEnd(t *testing.T) {
 		server.StartTLS()
 		defer server.Close()
 		ca := write(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})), 0o600)
-		a, err := newAuthority(config.ACME{Directory: server.URL, CA: ca}, "test", nil)
+		a, err := newAuthority(settings.ACME{Directory: server.URL, CA: ca}, "test", nil)
 		if err != nil {
 			t.Fatal(err)
 		}

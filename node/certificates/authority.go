@@ -23,10 +23,10 @@ import (
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/issuance"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/pemfile"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 const (
@@ -41,7 +41,7 @@ const (
 
 // authority orders certificates from the ACME server of the settings.
 type authority struct {
-	settings config.ACME
+	settings settings.ACME
 	// profile is the profile of the certificates to order. If it is empty, the CA chooses.
 	profile   string
 	userAgent string
@@ -57,7 +57,7 @@ type authority struct {
 	accountKey string // PEM key of account
 }
 
-func newAuthority(settings config.ACME, userAgent string, solvers map[string]acmez.Solver) (*authority, error) {
+func newAuthority(settings settings.ACME, userAgent string, solvers map[string]acmez.Solver) (*authority, error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxResponseHeaderBytes = maxAnswerHeader
 	if settings.CA != "" {

@@ -16,8 +16,8 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/meshgw/meshgw/issuance"
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // bindingAuthority opens accounts, each with a binding of its own, and refuses all orders.
@@ -105,7 +105,7 @@ func (a *bindingAuthority) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // node returns the authority as a node sees it.
 func (a *bindingAuthority) node(t *testing.T, opens bool) *authority {
 	t.Helper()
-	node, err := newAuthority(config.ACME{Directory: a.url, KeyID: "kid", MACKey: "c2VjcmV0"}, "test", nil)
+	node, err := newAuthority(settings.ACME{Directory: a.url, KeyID: "kid", MACKey: "c2VjcmV0"}, "test", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

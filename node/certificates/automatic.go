@@ -17,11 +17,11 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/issuance"
-	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
+	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -65,7 +65,7 @@ type Mesh struct {
 // Automatic gets certificates by ACME, renews them and serves them. The nodes of a mesh share
 // them. Its methods are safe for concurrent use.
 type Automatic struct {
-	settings  config.ACME
+	settings  settings.ACME
 	selected  []string // the setting --tls
 	self      string
 	zone      string // the setting --dns-zone
@@ -108,7 +108,7 @@ type Automatic struct {
 // New returns an Automatic without certificates. files returns the certificates from files, which
 // are preferred for their names.
 func New(
-	cfg *config.Config,
+	cfg *settings.Config,
 	build string,
 	now func() time.Time,
 	files func() []*x509.Certificate,

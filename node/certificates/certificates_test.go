@@ -19,11 +19,11 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/testing/pki"
-	"github.com/meshgw/meshgw/issuance"
-	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
+	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/pki"
 )
 
 func TestAPassthroughHostGetsNoCertificateForItsPlainHTTPRoute(t *testing.T) {
@@ -223,7 +223,7 @@ func openWithDir(t *testing.T, dir string, keys *keyring) (*Automatic, *datadir.
 		t.Fatal(err)
 	}
 	t.Cleanup(d.Close)
-	cfg := config.Config{ACME: config.ACME{Directory: "https://127.0.0.1:1/directory"}}
+	cfg := settings.Config{ACME: settings.ACME{Directory: "https://127.0.0.1:1/directory"}}
 	cfg.Node.Name, cfg.Listen.Automatic = "a", []string{"*.example", "file.example", "shop.example"}
 	files := func() []*x509.Certificate { return []*x509.Certificate{{DNSNames: []string{"File.example"}}} }
 	a, err := New(&cfg, "test", time.Now, files, zerolog.Nop())

@@ -15,7 +15,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/meshgw/meshgw/internal/text/printable"
-	"github.com/meshgw/meshgw/issuance"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
 )
 
 // maxProblem is how many bytes of a message all nodes get. Let's Encrypt pauses accounts until somebody

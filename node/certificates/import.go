@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
+	"github.com/meshgw/meshgw/internal/pemfile"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/issuance"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
 )
 
 const maxImported = 1000 // certificates of one call, which are held in memory several times

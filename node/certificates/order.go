@@ -10,8 +10,8 @@ import (
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/issuance"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
 )
 
 // maxQuickRetries is how often an order is repeated soon after a temporary error of the CA or the DNS provider. Each

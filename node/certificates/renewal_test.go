@@ -23,8 +23,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/node/config"
-	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 func TestACertificateOfNineSecondsIsRenewedBeforeItExpires(t *testing.T) {
@@ -87,7 +87,7 @@ func newRenewingMesh(t *testing.T, lifetime time.Duration, names int, members ..
 }
 
 func (m *renewingMesh) start(name string) {
-	cfg := config.Config{ACME: config.ACME{Directory: authorityURL + "/directory"}}
+	cfg := settings.Config{ACME: settings.ACME{Directory: authorityURL + "/directory"}}
 	cfg.Node.Name, cfg.Listen.Automatic = name, m.names
 	a, err := New(&cfg, "test", time.Now, func() []*x509.Certificate { return nil }, zerolog.Nop())
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/issuance"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
 )
 
 const (

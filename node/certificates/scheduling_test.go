@@ -14,9 +14,9 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/testing/pki"
-	"github.com/meshgw/meshgw/issuance"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/pki"
 )
 
 const day = 24 * time.Hour

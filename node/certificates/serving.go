@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/issuance"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
 )
 
 // serving has the certificates for TLS handshakes. A new certificate applies to new

@@ -10,10 +10,10 @@ import (
 
 	"github.com/rs/zerolog"
 
+	sealed "github.com/meshgw/meshgw/gossip/keyring"
+	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/internal/state/sealed"
-	"github.com/meshgw/meshgw/issuance"
-	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
 )
 
 // stateFile is the first of the files that hold the records. Package saved names the other files after it.

@@ -13,10 +13,10 @@ import (
 
 	"github.com/rs/zerolog"
 
+	sealed "github.com/meshgw/meshgw/gossip/keyring"
+	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/internal/state/sealed"
-	"github.com/meshgw/meshgw/issuance"
-	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
 )
 
 // The samples in testdata were written by real nodes with this CA and this gossip key.

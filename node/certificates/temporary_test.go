@@ -15,7 +15,7 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/meshgw/meshgw/node/config"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 type transportFunc func(*http.Request) *http.Response
@@ -141,7 +141,7 @@ func TestACertificateOfAnotherCADoesNotStallTheRenewalCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const url = "https://ari.example"
 		questions := 0
-		a := &authority{settings: config.ACME{Directory: url + "/directory"}, transport: transportFunc(func(r *http.Request) *http.Response {
+		a := &authority{settings: settings.ACME{Directory: url + "/directory"}, transport: transportFunc(func(r *http.Request) *http.Response {
 			if r.URL.Path == "/directory" {
 				directory := acme.Directory{NewOrder: url + "/order", NewNonce: url + "/nonce", RenewalInfo: url + "/renewal"}
 				return jsonResponse(http.StatusOK, "application/json", directory)

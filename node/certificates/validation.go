@@ -11,7 +11,7 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/meshgw/meshgw/issuance"
+	"github.com/meshgw/meshgw/node/certificates/issuance"
 )
 
 // How long the error of a challenge is ignored after the request for its validation.

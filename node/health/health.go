@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 )
 
 // Each node writes a few keys. Verdicts change seldom and are sent at once. Loads are sent when they have changed

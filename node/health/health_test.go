@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 )
 
 func TestHealthTravels(t *testing.T) {

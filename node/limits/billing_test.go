@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
 )
 
 func billingDayOf(tenant int) int { return 1 + tenant%billing.LastDay }

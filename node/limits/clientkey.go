@@ -2,8 +2,8 @@ package limits
 
 import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/billing"
-	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
 )
 
 // limiterAt returns a node whose data directory is at path.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/billing"
-	"github.com/meshgw/meshgw/node/internal/books"
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
 )
 
 // Books returns this node's replica of the ledger, which counts monthly quotas. Limiter.Run runs it.

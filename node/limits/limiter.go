@@ -12,11 +12,11 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/billing"
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/node/datadir"
-	"github.com/meshgw/meshgw/node/internal/reach"
-	"github.com/meshgw/meshgw/node/internal/relay"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/node/members/reach"
+	"github.com/meshgw/meshgw/quota/billing"
+
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -35,8 +35,8 @@ type Limiter struct {
 	regional    *quota.Engine // for the scope region; see region.go
 	hasRegional atomic.Bool   // the route table has a limit with that scope
 
-	services serviceMesh   // nil if mesh does not implement it
-	router   *relay.Router // only Run uses it
+	services serviceMesh  // nil if mesh does not implement it
+	router   *relayRouter // only Run uses it
 
 	peersOfLedger ledgerMesh
 
@@ -145,7 +145,7 @@ func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Lo
 	}
 	state.books.Identify(l.self, id.Incarnation, id.Node)
 	l.engine.UseLedger(state.books)
-	l.router = relay.NewRouter(l.self, func(to quota.NodeID, data []byte) { l.sendToService(relayService, to, data) })
+	l.router = newRelayRouter(l.self, func(to quota.NodeID, data []byte) { l.sendToService(relayService, to, data) })
 	state.local.inUse = func() []quota.Record { return l.engine.LocalRecords(l.now(), state.now(), nil) }
 	isFinal := func(r quota.Record, wallTime time.Time) bool { return l.engine.IsFinal(l.now(), wallTime, r) }
 	state.keeping.isFinal.Store(&isFinal)

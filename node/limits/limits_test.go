@@ -12,7 +12,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/quota"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/quota"
 )
 

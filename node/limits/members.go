@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/node/internal/reach"
-	"github.com/meshgw/meshgw/node/internal/relay"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/node/members/reach"
+
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -89,13 +89,13 @@ func (l *Limiter) informMonitor(now time.Duration, members []Member) {
 
 // probePaths looks for paths through a third region to the live nodes that are cut off.
 func (l *Limiter) probePaths(now time.Duration, members []Member, states map[string]reach.State) {
-	var peers []relay.Peer
+	var peers []relayPeer
 	if len(states) > 0 && l.services != nil {
 		for _, m := range members {
 			isRunning := m.State == quota.Alive && states[m.Name] != reach.Refusing
 			if m.ID != l.self && isRunning && l.services.HasServices(m.Name) {
 				isCutOff := states[m.Name] == reach.CutOff
-				peers = append(peers, relay.Peer{ID: m.ID, Region: m.Region, RTT: m.RTT, CutOff: isCutOff})
+				peers = append(peers, relayPeer{ID: m.ID, Region: m.Region, RTT: m.RTT, CutOff: isCutOff})
 			}
 		}
 	}

@@ -3,9 +3,9 @@ package limits
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/internal/billing"
-	"github.com/meshgw/meshgw/node/internal/books"
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
 )
 
 // The State has the resets of monthly quotas. It has their other records only until the ledger has taken them over.

@@ -15,10 +15,10 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/billing"
-	"github.com/meshgw/meshgw/internal/state/states"
-	"github.com/meshgw/meshgw/node/datadir"
+	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
 )
 
 // fleet is three nodes that can restart from their disks. It imitates gossip, and lets a test move the wall clocks.
@@ -151,7 +151,7 @@ func (r *run) fetchFrom(other *run) {
 	}
 }
 
-func fetch(to, from states.State) error {
+func fetch(to, from saved.RowState) error {
 	digest := to.Digest()
 	if bytes.Equal(digest, from.Digest()) {
 		return nil

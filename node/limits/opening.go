@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/billing"
-	"github.com/meshgw/meshgw/internal/ledger"
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/node/internal/books"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/state/crdt"
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
+	"github.com/meshgw/meshgw/quota/ledger"
 )
 
 // Releases up to 0.8.0 keep monthly counts in records, and have no ledger. This file moves counts in both directions.

@@ -8,11 +8,11 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/billing"
+	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/node/datadir"
-	"github.com/meshgw/meshgw/node/internal/books"
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
 )
 
 // alone is the Mesh of a node without peers, unless a test lists some for the ledger.

@@ -3,7 +3,7 @@ package limits
 import (
 	"slices"
 
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/quota"
 )
 

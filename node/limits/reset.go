@@ -1,7 +1,7 @@
 package limits
 
 import (
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/quota"
 )
 

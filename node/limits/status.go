@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/billing"
-	"github.com/meshgw/meshgw/node/internal/books"
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
 )
 
 // keys yields all keys that this node uses or is the home of, with the name of their limit.

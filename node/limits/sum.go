@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/node/internal/requests"
+	"github.com/meshgw/meshgw/node/traffic"
 )
 
 // A Sum adds up the usage at several nodes. The zero value is ready to use.
@@ -108,7 +108,7 @@ func (s *Sum) Limits(unanswered []api.Unanswered) []api.LimitUse {
 		l.Unanswered = unanswered
 		l.Tracked = max(l.Tracked, len(l.Keys))
 		l.Keys = busiest(l.Keys)
-		l.Rejected = requests.MostRejected(l.Rejected)
+		l.Rejected = traffic.MostRejected(l.Rejected)
 		for _, k := range l.Keys {
 			slices.SortFunc(k.Users, func(a, b api.LimitUser) int {
 				return cmp.Or(

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/internal/telemetry"
 )
 
 // briefCount has the requests and errors of a route, without the latencies that make a telemetry.Count large.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/internal/telemetry"
+	"github.com/meshgw/meshgw/node/members/calls"
 )
 
 func TestEachRegionOfALargeMeshReportsAllOf200Routes(t *testing.T) {

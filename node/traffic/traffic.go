@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/node/calls"
-	"github.com/meshgw/meshgw/node/history"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/node/members/calls"
+
+	"github.com/meshgw/meshgw/internal/telemetry"
 )
 
 // Service is called by other nodes and answered by Reports.Serve. It takes a trafficQuery and
@@ -38,12 +38,12 @@ type Config struct {
 type Reports struct {
 	cfg     Config
 	traffic *telemetry.Traffic
-	history *history.History
+	history *History
 }
 
 // New returns reports of what traffic counts while Run runs.
 func New(cfg Config, traffic *telemetry.Traffic) *Reports {
-	return &Reports{cfg: cfg, traffic: traffic, history: history.New()}
+	return &Reports{cfg: cfg, traffic: traffic, history: NewHistory()}
 }
 
 // Run advances the time window of the counts until ctx ends, and adds each complete one to the

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/telemetry"
+	"github.com/meshgw/meshgw/internal/telemetry"
 )
 
 func TestPercentilesOfTheMeshAreOfAllRequests(t *testing.T) {

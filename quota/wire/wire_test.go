@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "github.com/meshgw/meshgw/internal/testing/fixedseed"
+	_ "github.com/meshgw/meshgw/test/fixedseed"
 )
 
 func drawReport(t *rapid.T) Report {

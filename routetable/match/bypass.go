@@ -5,8 +5,6 @@ import (
 	"slices"
 	"sort"
 	"strings"
-
-	"github.com/meshgw/meshgw/routetable/internal/pathsearch"
 )
 
 // A Bypass says that a match of an open route may get requests that a match of a protected route also accepts. A route
@@ -33,7 +31,7 @@ type Audit[R any] struct {
 	Index      *Index[R]
 	LacksGuard func(winner, protected *R) bool
 
-	search pathsearch.Search
+	search PathSearch
 }
 
 // Bypasses yields one Bypass for each match of the protected routes that one of the others overrides, without its guards

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/meshgw/meshgw/internal/clientaddr"
+	"github.com/meshgw/meshgw/routetable/canonical"
 )
 
 // clientOf returns the client's address, which is invalid if fields do not know it. The address is not a field of
@@ -21,7 +21,7 @@ func hasClient(fields Fields, networks []netip.Prefix) bool {
 	if len(networks) == 0 {
 		return true
 	}
-	return clientaddr.IsIn(networks, clientOf(fields))
+	return canonical.IsClientIn(networks, clientOf(fields))
 }
 
 // clientBreadth returns the number of host bits in the widest network that c accepts. Conditions that accept every

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable/replica"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 func BenchmarkMergeIntoTenThousandRoutes(b *testing.B) {

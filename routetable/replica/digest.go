@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/internal/state/protofields"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable/replica"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 func TestAFileTakesWhatIsNobodysAndLeavesWhatIsAnothers(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 )
 
 // A tombstone is kept for a month, and as long as the history has its changeset. After that the

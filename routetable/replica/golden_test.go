@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable/replica"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 var update = flag.Bool("update", false, "write snapshot.golden anew")

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 func TestChangesFitTheirLimitOrAreAnnounced(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/meshgw/meshgw/crdt"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable"
 )
 

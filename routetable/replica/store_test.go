@@ -11,10 +11,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/testing/tabletest"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
+	"github.com/meshgw/meshgw/test/tabletest"
 )
 
 func apply(t require, s *replica.Store, e replica.Edit) *replica.PreparedEdit {

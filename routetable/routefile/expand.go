@@ -9,7 +9,7 @@ import (
 	"github.com/meshgw/meshgw/internal/text/textfile"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/canonical"
-	"github.com/meshgw/meshgw/routetable/internal/foreign"
+	"github.com/meshgw/meshgw/routetable/foreign"
 )
 
 // filePrefix begins a reference to a file, ${file:PATH}.

@@ -9,7 +9,6 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/meshgw/meshgw/internal/text/exportmarks"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -140,7 +139,7 @@ func parse(from Source, env func(string) (string, bool)) (*node, routetable.Prob
 	if at, ok := errors.AsType[*textfile.Error](err); ok {
 		return nil, routetable.Problems{{File: name, Line: at.Line, Column: at.Column, Message: at.Cause}}
 	}
-	if line, err := exportmarks.Check(data); err != nil {
+	if line, err := CheckExportMarks(data); err != nil {
 		return nil, routetable.Problems{{File: name, Line: line, Column: 1, Message: err.Error()}}
 	}
 	file := &source{name: name, text: string(data), yield: from.Yield}

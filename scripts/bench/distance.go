@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
 )

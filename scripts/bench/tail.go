@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // directWithEdits is the upstream itself while there are edits, whose played nodes take time from the load.

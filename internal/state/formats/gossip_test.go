@@ -12,11 +12,11 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/gossip/retiredkeys"
 	"github.com/meshgw/meshgw/gossip/stream"
 	"github.com/meshgw/meshgw/gossip/wire"
+	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
-	"github.com/meshgw/meshgw/internal/state/retiredkeys"
-	"github.com/meshgw/meshgw/node/datadir"
 )
 
 // readsBack checks that a codec reads the value that it wrote before.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/billing"
-	"github.com/meshgw/meshgw/internal/ledger"
+	"github.com/meshgw/meshgw/quota/billing"
+	"github.com/meshgw/meshgw/quota/ledger"
 )
 
 func (s *schema) ledger(t *testing.T) {

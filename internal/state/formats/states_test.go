@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/ban"
-	"github.com/meshgw/meshgw/crdt"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/state/endpointset"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/internal/state/owned"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/bans"
+	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/routetable/endpointset"
 )
 
 // filled returns a struct in which every field is set, so that a field that is added to the struct
@@ -87,18 +87,18 @@ func (s *schema) trackedMap(t *testing.T) {
 }
 
 func (s *schema) bans(t *testing.T) {
-	now, list := time.UnixMilli(5000), ban.NewList()
-	must(t, list.Put(now, ban.Ban{Prefix: netip.MustParsePrefix("192.0.2.0/24"), For: time.Minute, Reason: "scrapes", By: "ann", Node: "a", At: now}))
+	now, list := time.UnixMilli(5000), bans.NewList()
+	must(t, list.Put(now, bans.Ban{Prefix: netip.MustParsePrefix("192.0.2.0/24"), For: time.Minute, Reason: "scrapes", By: "ann", Node: "a", At: now}))
 	snapshot := s.decode(t, "Bans", list.Snapshot(now.Add(time.Second)))
 	if at(snapshot, "records", "key").String() != "192.0.2.0/24" || at(snapshot, "remaining_ms").Uint() != 59_000 || at(snapshot, "saved_at").Uint() != 6000 {
 		t.Errorf("got the snapshot %v", snapshot)
 	}
 	s.expect(t, "Ban", at(snapshot, "records", "value").Bytes(), `duration_ms: 60000 reason: "scrapes" by: "ann" node: "a" at: 5000`)
 
-	later, restarted := now.Add(24*time.Hour), ban.NewList()
+	later, restarted := now.Add(24*time.Hour), bans.NewList()
 	list.Expire(later)
 	must(t, restarted.Restore(later, list.Snapshot(later)))
-	must(t, restarted.Put(later, ban.Ban{Prefix: netip.MustParsePrefix("192.0.2.0/24"), For: time.Hour}))
+	must(t, restarted.Put(later, bans.Ban{Prefix: netip.MustParsePrefix("192.0.2.0/24"), For: time.Hour}))
 	snapshot = s.decode(t, "Bans", restarted.Snapshot(later))
 	if at(snapshot, "horizon").Uint() != 65001 || at(snapshot, "seen", "lasts_ms").Uint() != 3_600_000 {
 		t.Errorf("got %v", snapshot)

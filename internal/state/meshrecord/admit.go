@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // ErrChoosing is the error of Admit while a new node has not heard from its seeds which mesh it belongs to.

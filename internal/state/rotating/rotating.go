@@ -20,10 +20,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/crdt"
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/internal/state/states"
 )
 
 const (
@@ -100,11 +99,11 @@ func checkKey(id string, secret []byte) error {
 }
 
 // Row returns the row for the table of states. The keys leave the node only over encrypted gossip.
-func (k *Keys) Row() states.Row {
-	row := states.Row{Name: k.cfg.Name, State: replica{k.values, k}, File: k.file, Encrypted: true, BeforeReady: true}
-	row.Backup = states.BackedUp
+func (k *Keys) Row() saved.Row {
+	row := saved.Row{Name: k.cfg.Name, State: replica{k.values, k}, File: k.file, Encrypted: true, BeforeReady: true}
+	row.Backup = saved.BackedUp
 	if k.file == nil {
-		row.Backup = states.NotBackedUp
+		row.Backup = saved.NotBackedUp
 	}
 	return row
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/gossip/wire"
 	"github.com/meshgw/meshgw/node/health"
-	"github.com/meshgw/meshgw/roster"
+	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 // crowd plays all nodes but one. A real member, the hub, has what they report.

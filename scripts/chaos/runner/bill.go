@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/billing"
+	"github.com/meshgw/meshgw/quota/billing"
 )
 
 // usageAge is how old the usage in a backup may be. Nodes share it every ten seconds, and it takes time to arrive.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/billing"
+	"github.com/meshgw/meshgw/quota/billing"
 )
 
 func TestARunAcrossMidnightStaysInOneBillingPeriod(t *testing.T) {

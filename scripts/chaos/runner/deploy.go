@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 // The page and the files that an operator reads and copies to deploy a node.

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 // load is clients that send requests to nodes through a load balancer.

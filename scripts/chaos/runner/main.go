@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 func main() {

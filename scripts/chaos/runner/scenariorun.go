@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 // scenarioRun is one scenario under way. It has many methods: one for each step that scenarios take.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/sched/loop"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 // arrival is the pause between the connections of two slow clients. A thousand clients at once would be a burst

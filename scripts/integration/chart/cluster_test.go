@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/testing/nodetest"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/nodetest"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/rig"
 )
 
 var lab = flag.String("chart.lab", "", "the directory that scripts/integration/test-chart has prepared")

@@ -12,8 +12,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/testing/nodetest"
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/nodetest"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // podSpec is what a kubelet needs to start the StatefulSet's pods.

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/meshgw/meshgw/internal/testing/nodetest"
+	"github.com/meshgw/meshgw/test/nodetest"
 )
 
 const routes = `

@@ -11,7 +11,7 @@ import (
 	"github.com/rs/zerolog"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 const (

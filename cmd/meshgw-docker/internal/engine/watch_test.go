@@ -13,9 +13,9 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/internal/testing/dockertest"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/dockertest"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/rig"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-docker/internal/engine"
 )

@@ -11,7 +11,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
+	"github.com/meshgw/meshgw/internal/pemfile"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/files"
 )

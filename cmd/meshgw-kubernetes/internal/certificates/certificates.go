@@ -9,8 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
-	"github.com/meshgw/meshgw/internal/certs/revocation"
+	"github.com/meshgw/meshgw/internal/pemfile"
 )
 
 // CAKey is the key of the CA certificates in a Secret or ConfigMap.
@@ -31,7 +30,7 @@ func RevocationLists(s *corev1.Secret) (string, error) {
 	if len(data) == 0 {
 		return "", nil
 	}
-	if _, err := revocation.Parse(CRLKey, data); err != nil {
+	if _, err := pemfile.ParseRevocations(CRLKey, data); err != nil {
 		return "", err
 	}
 	if !bytes.Contains(data, []byte("-----BEGIN")) { // the secrets of a mesh are text

@@ -31,11 +31,11 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/testing/nodetest"
-	"github.com/meshgw/meshgw/internal/testing/pki"
-	"github.com/meshgw/meshgw/internal/testing/poll"
-	"github.com/meshgw/meshgw/internal/testing/programs"
-	"github.com/meshgw/meshgw/internal/testing/rig"
+	"github.com/meshgw/meshgw/test/nodetest"
+	"github.com/meshgw/meshgw/test/pki"
+	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/programs"
+	"github.com/meshgw/meshgw/test/rig"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/ingress"

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/testing/poll"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // recovery is how long after a fault the mesh may differ from what the cluster says.

@@ -14,7 +14,7 @@ import (
 	utilversion "k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/source"
+	"github.com/meshgw/meshgw/cmd/internal/source"
 	"github.com/meshgw/meshgw/internal/version"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"

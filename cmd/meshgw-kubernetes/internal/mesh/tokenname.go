@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/source"
+	"github.com/meshgw/meshgw/cmd/internal/source"
 )
 
 // The mesh knows a controller by the name of its token. If the controllers of two regions had the same name, each would

@@ -10,7 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/dataplane/discovery"
+	"github.com/meshgw/meshgw/dataplane/upstream/discovery"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-xds/internal/translate"
 )

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // A client keeps its connection for as long as the connection lives. So while the node is unreachable or about to stop, the

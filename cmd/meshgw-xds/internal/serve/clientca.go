@@ -10,8 +10,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/meshgw/meshgw/dataplane/edgetls"
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
+	"github.com/meshgw/meshgw/dataplane/socket/edgetls"
+	"github.com/meshgw/meshgw/internal/pemfile"
 )
 
 // LoadTLS returns the TLS settings of the port for clients. If clientCA is set, clients must present a certificate.

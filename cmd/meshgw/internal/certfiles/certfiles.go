@@ -15,8 +15,8 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
 	"github.com/meshgw/meshgw/internal/files"
+	"github.com/meshgw/meshgw/internal/pemfile"
 )
 
 const maxFile = 1 << 20 // bytes; a chain has a few KB

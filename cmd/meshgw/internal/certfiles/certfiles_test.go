@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/cmd/meshgw/internal/certfiles"
-	"github.com/meshgw/meshgw/internal/testing/pki"
+	"github.com/meshgw/meshgw/test/pki"
 )
 
 func tree(t *testing.T, files map[string][]byte) string {

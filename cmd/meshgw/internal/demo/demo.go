@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // Config has the settings of a demo.

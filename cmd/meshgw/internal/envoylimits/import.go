@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/objectname"
-	"github.com/meshgw/meshgw/kong"
+	"github.com/meshgw/meshgw/cmd/internal/objectname"
+	"github.com/meshgw/meshgw/cmd/meshgw/internal/kong"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
 )

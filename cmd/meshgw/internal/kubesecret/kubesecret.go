@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/certs/pemfile"
+	"github.com/meshgw/meshgw/internal/pemfile"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/billing"
+	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/routetable"
 )
 

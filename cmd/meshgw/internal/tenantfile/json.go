@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/billing"
 	"github.com/meshgw/meshgw/internal/text/textfile"
+	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/routetable"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/meshgw/meshgw/internal/sched/loop"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // A committed offset says that all earlier records are done, too. Whatever follows a stuck event is therefore repeated

@@ -1,0 +1,165 @@
+package cost
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
+	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
+)
+
+// reservation is the estimated cost of a request at one limit.
+type reservation struct {
+	limit    *live.Limit
+	ask      quota.Ask
+	decision quota.Decision // for a shadow limit, the verdict can still be Wait
+	advance  int64          // see billing.Advance
+}
+
+// exceedsBurst reports whether the limit would deny the reservation even if nothing had been used.
+func (r *reservation) exceedsBurst() bool { return float64(r.ask.Cost) > r.ask.Limit.Burst }
+
+// reserve makes a reservation at each limit, and rejects x if a limit denies it. In both cases the caller must settle
+// all reservations.
+func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call) []reservation {
+	limiter := l.host.Proxy.Limiter()
+	all := make([]reservation, len(applicable))
+	// All limits are asked before any wait, so that their home nodes are asked at the same time.
+	for i, limit := range applicable {
+		q := limit.Quotas[0]
+		x.Scratch.LimitSubject = x.AppendLimitSubject(x.Scratch.LimitSubject[:0], limit.Key)
+		ask := quota.Ask{
+			Limit:  q,
+			Key:    billing.Key(limiter, x.TenantRule().BillingDayFor(limit.Key), q, x.Scratch.LimitSubject),
+			Cost:   c.estimate(limit),
+			Charge: quota.ChargeReservation,
+		}
+		all[i] = reservation{limit: limit, ask: ask}
+		if all[i].exceedsBurst() {
+			all[i].decision = quota.Decision{Verdict: quota.Deny, Limit: q, RetryAfter: q.Window}
+			all[i].decision.EndWithMonth(time.Now())
+			continue
+		}
+		all[i].decision = limiter.Take([]quota.Ask{ask})
+		if all[i].decision.First {
+			limiter.Name(ask.Key, x.LimitSubjectName(limit.Key))
+		}
+	}
+	for i := range all {
+		if r := &all[i]; !r.limit.Shadow {
+			began := time.Now()
+			isDelayed := r.decision.Verdict == quota.Wait
+			r.decision = l.await(r.decision)
+			billing.EndWithPeriod(limiter, x.TenantRule().BillingDayFor(r.limit.Key), &r.decision)
+			if isDelayed {
+				x.NoteLimitWait(r.limit, began, r.decision.Verdict)
+			}
+			x.Queued += time.Since(began)
+			r.describeTo(x)
+		}
+	}
+	if x.LimitDecision.Verdict == quota.Deny {
+		reject(x, all, c)
+		return all
+	}
+	for i := range all {
+		r := &all[i]
+		if !r.limit.Shadow {
+			r.limit.Counts.Allowed.Add(1)
+		}
+		if r.decision.Verdict == quota.Allow {
+			r.advance = billing.Advance(limiter, &r.ask, r.ask.Cost)
+		}
+		if !r.limit.Shadow && r.ask.Limit.Monthly {
+			x.Scratch.MonthlyQuotas = append(x.Scratch.MonthlyQuotas, r.decision)
+		}
+	}
+	return all
+}
+
+// await returns the final decision. The wait is short, and is not canceled if the client leaves: the home node may
+// have charged the reservation already, and only its answer shows whether a refund is due.
+func (l *limits) await(d quota.Decision) quota.Decision {
+	if d.Verdict != quota.Wait {
+		return d
+	}
+	return l.host.Proxy.Limiter().Wait(d.Ticket, func() bool { return false })
+}
+
+// describeTo makes the RateLimit headers describe r if it matters more to the client than the earlier decisions. That
+// is the denial with the longest wait, or else the limit of which the smallest part is left.
+func (r *reservation) describeTo(x *exchange.Exchange) {
+	d := r.decision
+	shown := x.LimitDecision
+	d.Limit = cmp.Or(d.Limit, r.ask.Limit) // a node that is stopping denies without naming the limit
+	var mattersMore bool
+	switch {
+	case d.Verdict != shown.Verdict:
+		mattersMore = d.Verdict == quota.Deny
+	case d.Verdict == quota.Deny:
+		mattersMore = d.RetryAfter > shown.RetryAfter
+	default:
+		mattersMore = shown.Limit == nil || partLeft(d) < partLeft(shown)
+	}
+	if mattersMore {
+		x.LimitDecision = d
+		x.CostLimit = r.limit
+	}
+}
+
+func partLeft(d quota.Decision) float64 {
+	return float64(d.Remaining) / max(d.Limit.Burst, float64(d.Limit.Slots))
+}
+
+// reject rejects a request that x.CostLimit has denied.
+func reject(x *exchange.Exchange, all []reservation, c *call) {
+	x.CostLimit.Counts.Refused.Add(1)
+	e := problem.Error{Code: problem.QuotaExceeded, Detail: "Rate limit exceeded: see Retry-After."}
+	isTooLarge := slices.ContainsFunc(all, func(r reservation) bool { return !r.limit.Shadow && r.exceedsBurst() })
+	e.MonthUsedUp = !isTooLarge && x.LimitDecision.IsMonthUsedUp()
+	switch {
+	case !countsTokens(x.CostLimit):
+	case isTooLarge:
+		e.Detail = "This request could cost more than the limit ever allows at once: lower max_tokens, or shorten the prompt."
+		e.Fields = message.Append(nil, "x-should-retry", []byte("false"))
+	case c.couldBoundOutput(x.CostLimit):
+		e.Detail = "Too few tokens are left for a response of unknown length: set max_tokens, or see Retry-After."
+	default:
+		e.Detail = "Too few tokens are left for this request: see Retry-After."
+	}
+	x.Result.Reject(e)
+}
+
+// settle charges or refunds the difference between a reservation and the real cost. It does not wait for the home node.
+func (l *limits) settle(r reservation, cost int64) {
+	if r.decision.Verdict == quota.Wait {
+		l.settling.Go(func() {
+			r.decision = l.await(r.decision)
+			l.settle(r, cost)
+		})
+		return
+	}
+	isAllowed := r.decision.Verdict == quota.Allow
+	switch {
+	case r.limit.Shadow && isAllowed:
+		r.limit.Counts.Allowed.Add(1)
+	case r.limit.Shadow:
+		r.limit.Counts.WouldRefuse.Add(1)
+	}
+	if !isAllowed {
+		return
+	}
+	billing.Add(l.host.Proxy.Limiter(), &r.ask, cost-r.advance)
+	if cost == r.ask.Cost && !r.ask.Limit.Reserves { // the home counts the open reservations of tokens
+		return
+	}
+	difference := quota.Ask{Limit: r.ask.Limit, Key: r.ask.Key, Cost: cost - r.ask.Cost, Charge: quota.ChargeCallAlways}
+	if d := l.host.Proxy.Limiter().Take([]quota.Ask{difference}); d.Verdict == quota.Wait {
+		l.settling.Go(func() { l.await(d) }) // the limiter keeps the answer until it is fetched
+	}
+}

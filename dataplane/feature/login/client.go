@@ -1,0 +1,201 @@
+package login
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"golang.org/x/oauth2"
+
+	"github.com/meshgw/meshgw/internal/auth"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// client is the gateway as a client of a provider, for one route.
+type client struct {
+	*feature
+	source
+	rule         *routetable.Rule
+	kind         string // the method's key in the route file
+	id           string
+	secretRef    string // the secret itself, secret:NAME, or empty
+	url          string // the introspection endpoint, if the route names it
+	discoveryURL string // the discovery document, if the route names it
+}
+
+func (f *feature) loginClient(rule *routetable.Rule, l *routetable.Login) client {
+	return client{
+		feature:      f,
+		source:       source{l.Issuer, cmp.Or(l.DiscoveryURL, documentURL(l.Issuer)), l.CA},
+		rule:         rule,
+		kind:         "login",
+		id:           l.ClientID,
+		secretRef:    l.ClientSecret,
+		discoveryURL: l.DiscoveryURL,
+	}
+}
+
+func (f *feature) introspectionClient(rule *routetable.Rule, i *routetable.Introspect) client {
+	c := client{
+		feature:      f,
+		source:       source{issuer: i.Issuer, ca: i.CA},
+		rule:         rule,
+		kind:         "introspect",
+		id:           i.ClientID,
+		secretRef:    i.ClientSecret,
+		url:          i.URL,
+		discoveryURL: i.DiscoveryURL,
+	}
+	if i.URL == "" {
+		c.document = cmp.Or(i.DiscoveryURL, documentURL(i.Issuer))
+	}
+	return c
+}
+
+func (c client) key() callKey { return callKey{c.source, c.id, c.kind} }
+
+// secret returns the client secret. The secret is sent to a URL that the route's author chooses, and authors cannot
+// otherwise read the secrets of the mesh. A route therefore gets no other kind of secret, and no secret of another
+// provider. A program's route gets only that program's secrets.
+func (c client) secret() (found auth.ClientSecret, err error) {
+	name, isRef := strings.CutPrefix(c.secretRef, "secret:")
+	if !isRef {
+		return auth.ClientSecret{Issuer: c.issuer, Secret: c.secretRef}, nil
+	}
+	content, program, ok := c.cfg.Secret(name)
+	if !ok {
+		return found, fmt.Errorf("the mesh has no secret %s", name)
+	}
+	if owner := c.rule.Program(); owner != "" && owner != program {
+		return found, fmt.Errorf("secret %s does not belong to %s, which owns the route", name, owner)
+	}
+	stored, err := auth.DecodeClientSecret(content)
+	switch {
+	case err != nil:
+		return found, fmt.Errorf("secret %s: %w", name, err)
+	case stored.Issuer == "":
+	case c.discoveryURL != "": // the document decides where the secret goes
+		if originOf(c.discoveryURL) != originOf(stored.Issuer) {
+			return found, fmt.Errorf(
+				"secret %s is only for %.200q, and discovery_url names another server: store the secret again with --issuer %s",
+				name,
+				stored.Issuer,
+				c.secretOwner(),
+			)
+		}
+	case documentURL(stored.Issuer) != documentURL(c.issuer):
+		return found, fmt.Errorf(
+			"secret %s is only for the issuer %.200q: correct issuer, or store the secret again with another --issuer",
+			name,
+			stored.Issuer,
+		)
+	case c.url != "" && originOf(c.url) != originOf(c.issuer):
+		return found, fmt.Errorf(
+			"secret %s is only for its issuer, so url must have the scheme, host and port of the issuer",
+			name,
+		)
+	}
+	return stored, nil
+}
+
+// secretOwner returns the value of --issuer with which the client's secret should be stored.
+func (c client) secretOwner() string {
+	if c.discoveryURL != "" {
+		return originOf(c.discoveryURL)
+	}
+	return c.issuer
+}
+
+// hasProgramsSecret reports whether a program has stored the client secret, so that an operator should not replace it.
+func (c client) hasProgramsSecret() bool {
+	_, program, _ := c.cfg.Secret(strings.TrimPrefix(c.secretRef, "secret:"))
+	return program != ""
+}
+
+// originOf returns the scheme, host and port of a URL.
+func originOf(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return address
+	}
+	return u.Scheme + "://" + u.Host
+}
+
+// withSecret makes a call that needs the client's secret. A secret can be sent in a header or in the body, and the
+// discovery document does not say which style this client is registered for. If the provider refuses one style,
+// withSecret therefore tries the other, and remembers the style that works. call reports a refusal as an
+// *oauth2.RetrieveError.
+//
+// Package oauth2 can try both styles too, but does so after any error, so it could use a refresh token twice.
+func (c client) withSecret(p *provider, call func(secret string, inBody bool) error) error {
+	stored, err := c.secret()
+	if err != nil {
+		return outageError{err}
+	}
+	if stored.Secret == "" {
+		return call("", true)
+	}
+	inBody, isKnown := c.providers.secretStyle(c.key())
+	if !isKnown {
+		inBody = p.wantsSecretInBody()
+	}
+	err = call(stored.Secret, inBody)
+	if blamesClient(err) || (!isKnown && mayBlameClient(err)) {
+		inBody = !inBody
+		// The second error counts only if the first error can have been caused by the wrong style alone.
+		if second := call(stored.Secret, inBody); second == nil || (!isKnown && !blamesClient(second)) {
+			err = second
+		}
+	}
+	if err == nil {
+		c.providers.setSecretStyle(c.key(), inBody)
+	}
+	return err
+}
+
+// outageError marks a failure that says nothing about the user.
+type outageError struct{ error }
+
+// isOutage reports whether a call has failed because the provider is unavailable or does not accept the gateway.
+func isOutage(err error) bool {
+	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		status := refusal.Response.StatusCode
+		return status >= 500 ||
+			status == http.StatusTooManyRequests ||
+			status == http.StatusRequestTimeout ||
+			blamesClient(err)
+	}
+	_, isMarked := errors.AsType[outageError](err)
+	_, isUnanswered := errors.AsType[*url.Error](err)
+	// Package oauth2 has no type for a response that breaks off.
+	return isMarked || isUnanswered || strings.HasPrefix(err.Error(), "oauth2: cannot fetch token")
+}
+
+// isRefusal reports whether the provider has answered with an error that is not an outage. Providers agree neither on
+// the status nor on the code of a refusal, and some send no code.
+func isRefusal(err error) bool {
+	_, isAnswer := errors.AsType[*oauth2.RetrieveError](err)
+	return isAnswer && !isOutage(err)
+}
+
+// blamesClient reports whether the provider has complained about the gateway's own credentials.
+func blamesClient(err error) bool {
+	code := refusalCode(err)
+	return code == "invalid_client" || code == "unauthorized_client"
+}
+
+// mayBlameClient reports whether a refusal is too vague to rule out the gateway's own credentials as its cause.
+func mayBlameClient(err error) bool {
+	return isRefusal(err) && (refusalCode(err) == "" || refusalCode(err) == "invalid_request")
+}
+
+// refusalCode returns the OAuth error code in err, or the empty string.
+func refusalCode(err error) string {
+	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		return refusal.ErrorCode
+	}
+	return ""
+}

@@ -1,0 +1,187 @@
+package login
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+)
+
+// hintCookie returns the cookie with the ID token. Only a logout needs that token, so other requests do not carry it.
+func (m *method) hintCookie(x *exchange.Exchange) cookie {
+	path := strings.ReplaceAll(string(x.Proxied.Prefix), ";", "%3B") + logoutPath
+	return cookie{name: hintPrefix + m.name, path: path, domain: m.jar.domain}
+}
+
+// logOut ends the logins of the browser on this host, and sends the browser on to the provider's logout page.
+// Otherwise the provider would log the user in again at the next request.
+func (f *feature) logOut(x *exchange.Exchange, methods []*method) *filter.Response {
+	if method := string(x.Method); method != http.MethodGet && method != http.MethodPost {
+		return rejectMethod(x, "GET, POST")
+	}
+	fields := message.Append(nil, "cache-control", []byte("no-store"))
+	if !isIntended(x) {
+		// The status is an error, so that a script does not take the page for a logout.
+		return page(
+			http.StatusForbidden,
+			fields,
+			"Do you want to log out of this site?",
+			`<form method="post"><button>Log out</button></form>`,
+		)
+	}
+	chosen := methods[0]
+	done := map[string]bool{}
+	for _, m := range withPlainLogins(methods) {
+		s := m.sessionOf(x, f.node.Now())
+		name := m.jar.names(x)[0]
+		if s == nil || done[name] {
+			continue
+		}
+		if len(done) == 0 {
+			chosen = m
+		}
+		done[name] = true
+		m.endSession(s)
+		removals, _ := m.jar.write(x, "", 0) // an empty cookie always fits
+		fields = m.hintCookie(x).remove(append(fields, removals...), x)
+		x.User = message.UnsafeBytes(chosen.userName(s.session))
+	}
+	return loggedOut(x, fields, chosen.logoutURL(x))
+}
+
+// withPlainLogins adds a copy of each method with cookie_domain that reads the cookies for HTTP. A logout over HTTPS
+// then also ends the login at those hosts of the domain that use HTTP.
+func withPlainLogins(methods []*method) []*method {
+	all := slices.Clone(methods)
+	for _, m := range methods {
+		if m.jar.domain != "" {
+			plain := *m
+			plain.jar.secure = m.jar.plain
+			all = append(all, &plain)
+		}
+	}
+	return all
+}
+
+// loggedOut returns the response to a logout. next is where the browser should go, and may be empty.
+func loggedOut(x *exchange.Exchange, fields []message.Field, next string) *filter.Response {
+	const title = "You are logged out of this site"
+	mode, _ := x.Header("sec-fetch-mode")
+	switch {
+	case string(x.Method) == http.MethodPost && (string(mode) == "cors" || !filter.WantsPage(x)):
+		// A script can neither follow a redirect to the provider nor read its location.
+		var body bytes.Buffer
+		encoder := json.NewEncoder(&body)
+		encoder.SetEscapeHTML(false)
+		answer := map[string]string{"detail": title + ".", "logout_url": cmp.Or(next, ownPath(x, logoutPath))}
+		_ = encoder.Encode(answer) // strings always encode
+		return &filter.Response{
+			Status: http.StatusOK,
+			Fields: message.Append(fields, "content-type", []byte("application/json")),
+			Body:   body.Bytes(),
+		}
+	case next != "":
+		return &filter.Response{Status: http.StatusSeeOther, Fields: message.Append(fields, "location", []byte(next))}
+	}
+	return page(
+		http.StatusOK,
+		fields,
+		title,
+		paragraph("You may still be logged in at your login provider.")+link(ownPath(x, loginPath), "Log in again"),
+	)
+}
+
+// isIntended reports whether the user or the site itself has asked for a logout. Another site has not, and neither has
+// an image in a page or a browser that loads a link in advance.
+func isIntended(x *exchange.Exchange) bool {
+	for _, name := range []string{"sec-purpose", "purpose", "x-sec-purpose"} {
+		if _, isPrefetch := x.Header(name); isPrefetch {
+			return false
+		}
+	}
+	if site, ok := x.Header("sec-fetch-site"); ok { // browsers send it only over HTTPS and to localhost
+		isFromSiteOrUser := string(site) == "same-origin" || string(site) == "none"
+		return isFromSiteOrUser && (string(x.Method) == http.MethodPost || filter.IsNavigation(x))
+	}
+	for _, name := range []string{"origin", "referer"} {
+		if from, ok := x.Header(name); ok {
+			u, err := url.Parse(string(from))
+			return err == nil && strings.EqualFold(u.Hostname(), strings.Trim(string(x.Host), "[]"))
+		}
+	}
+	return true
+}
+
+// endSession ends a login, and the other logins that came from the same session at the provider.
+func (m *method) endSession(s *openedSession) {
+	// Without this check, a copy of an old cookie could cause any number of writes.
+	if m.ended.has(s) {
+		return
+	}
+	keys := []string{endKey("login", s.ID)}
+	if sid := s.Claims.first("sid"); sid != "" {
+		keys = append(keys, m.claimKey("sid", sid))
+	}
+	upTo := max(m.node.Now().UnixMilli(), s.Started)
+	_, err := m.ended.end(upTo, m.limitKeys(s.Claims.first("sub"), keys...)...)
+	m.count("logout", err == nil)
+	if err != nil {
+		m.node.Log.Error().Err(err).Msg("a logout is in effect, but is not saved yet")
+	}
+}
+
+// maxLogoutsPerHour is the number of one user's logouts for which a node adds separate entries.
+const maxLogoutsPerHour = 100
+
+// limitKeys returns the keys of a logout. For a user who logs out too often, it returns the key of all the user's
+// logins instead. Otherwise one user could fill the list of logouts, which would end the logins of everybody.
+func (c client) limitKeys(subject string, keys ...string) []string {
+	user := c.claimKey("sub", subject)
+	now := c.node.Now()
+	hour := now.Truncate(time.Hour)
+	counter := append([]byte(user), hour.String()...)
+	count, _ := c.logouts.Get(counter, now) // concurrent logouts may count as one
+	if subject != "" && count >= maxLogoutsPerHour {
+		return []string{user}
+	}
+	c.logouts.Put(counter, count+1, 0, hour.Add(time.Hour))
+	return keys
+}
+
+// logoutURL returns where a browser goes after its logout, or the empty string.
+func (m *method) logoutURL(x *exchange.Exchange) string {
+	endpoint := m.spec.LogoutURL
+	if endpoint == "" {
+		if p, err := m.providers.get(m.source); err == nil {
+			endpoint = p.EndSessionURL
+		}
+	}
+	to, err := url.Parse(endpoint)
+	if err != nil || !to.IsAbs() { // the provider has no such page, or logout_url is none
+		return m.spec.AfterLogout
+	}
+	var idToken string
+	sealed := string(x.StickyCookie(m.hintCookie(x).name))
+	_ = m.open(sealed, &idToken, "hint", m.scope, string(m.site(x))) // the hint is optional
+	query := to.Query()
+	params := map[string]string{
+		"client_id":                m.id,
+		"id_token_hint":            idToken,
+		"post_logout_redirect_uri": m.spec.AfterLogout,
+	}
+	for name, value := range params {
+		if value != "" && !query.Has(name) {
+			query.Set(name, value)
+		}
+	}
+	to.RawQuery = query.Encode()
+	return to.String()
+}

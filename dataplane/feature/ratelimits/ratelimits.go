@@ -1,0 +1,188 @@
+// Package ratelimits implements the route action rate_limits. It serves version 3 of Envoy's rate limit
+// service, using the limits that have a descriptor.
+//
+// See envoyproxy.io/docs/envoy/latest/api-v3/service/ratelimit/v3/rls.proto.
+package ratelimits
+
+import (
+	"errors"
+	"math"
+	"math/rand/v2"
+	"strconv"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
+	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// New returns the feature.
+func New(host *feature.Host) feature.Feature {
+	service := feature.Func(func(x *exchange.Exchange) (*feature.Response, feature.Hook) {
+		body, ok := Answer(x, host.Proxy.Limiter(), host.Proxy.Draining())
+		if !ok {
+			return nil, nil
+		}
+		return feature.GRPCResponse(x, body), nil
+	})
+	return feature.Feature{
+		Name: "rate_limits",
+		Build: func(rule *routetable.Rule) (feature.Filter, error) {
+			if !rule.RateLimits {
+				return nil, nil
+			}
+			return service, nil
+		},
+	}
+}
+
+// Answer answers a call of Envoy's rate limit service by the limits that have a descriptor,
+// or a health check of that service, which fails while the node is draining. It returns the message of
+// the response, or false if it has rejected the call.
+func Answer(x *exchange.Exchange, limiter feature.Limiter, draining bool) (response []byte, ok bool) {
+	isHealthCheck := string(x.Path) == routetable.HealthCheckMethod
+	if !x.GRPC || (string(x.Path) != routetable.RateLimitMethod && !isHealthCheck) {
+		return nil, x.Result.Reject(problem.Error{
+			Code:   problem.NoRoute,
+			Detail: "This route only answers " + routetable.RateLimitMethod + " and gRPC health checks.",
+		})
+	}
+	body, err := x.ReadBody(MaxSize + 1)
+	if errors.Is(err, exchange.ErrOutOfMemory) { // after another error, Read fails because a part is missing
+		return nil, feature.RejectOutOfMemory(x)
+	}
+	if isHealthCheck {
+		return HealthResponse(!draining), true
+	}
+	request, err := Read(body)
+	if err != nil {
+		code := problem.BadRequest
+		if errors.Is(err, ErrTooLarge) {
+			code = problem.TooLarge
+		}
+		return nil, x.Result.Reject(problem.Error{
+			Code:   code,
+			Detail: "The rate limit service cannot answer: " + err.Error() + ".",
+		})
+	}
+	statuses, retryAfter := decideCall(x, limiter, request)
+	return AppendResponse(nil, statuses, retryAfter), true
+}
+
+// descriptorLimit is the limit that applies to a descriptor of a call, and its decision.
+type descriptorLimit struct {
+	*live.Limit // nil if no limit applies
+	key         quota.Key
+	ask         quota.Ask // zero unless the limit has a rate
+	decision    quota.Decision
+}
+
+// decideCall returns the status of each descriptor, and the Retry-After header of a rejected call. As
+// in Envoy's own service, each descriptor is counted, whatever the decision on the others is.
+func decideCall(x *exchange.Exchange, limiter feature.Limiter, request *Request) (statuses []Status, retryAfter string) {
+	limits := findLimits(x, limiter, request)
+	// All limits are asked before any wait, so that their home nodes are asked at the same time.
+	for i := range limits {
+		if l := &limits[i]; l.Limit != nil && len(l.Quotas) > 0 {
+			l.ask = quota.Ask{
+				Limit:  l.Quotas[0],
+				Key:    l.key,
+				Cost:   request.Cost(&request.Descriptors[i]),
+				Charge: quota.ChargeCall,
+			}
+			if request.Descriptors[i].HasOwnCost() {
+				l.ask.Charge = quota.ChargeCallAlways
+			}
+			l.decision = limiter.Take([]quota.Ask{l.ask})
+			if l.decision.First {
+				limiter.Name(l.key, request.Descriptors[i].String())
+			}
+		}
+	}
+	statuses = make([]Status, len(limits))
+	var longest quota.Decision // the rejection with the longest wait
+	for i := range limits {
+		l := &limits[i]
+		if l.decision.Verdict == quota.Wait {
+			// Envoy does not wait for the answer to a charge, so a call is never canceled.
+			l.decision = limiter.Wait(l.decision.Ticket, func() bool { return false })
+		}
+		if l.isCharged() {
+			billing.Add(limiter, &l.ask, l.ask.Cost)
+		}
+		statuses[i] = l.status()
+		if statuses[i].Over && !l.Blocked && l.decision.RetryAfter >= longest.RetryAfter {
+			longest = l.decision
+		}
+	}
+	if longest.Verdict == quota.Deny {
+		retryAfter = strconv.FormatInt(longest.RetryAfterSeconds(rand.Float64()), 10)
+	}
+	return statuses, retryAfter
+}
+
+// findLimits returns the limit of each descriptor, without the limits that others in the call replace.
+func findLimits(x *exchange.Exchange, limiter feature.Limiter, request *Request) []descriptorLimit {
+	limits := make([]descriptorLimit, len(request.Descriptors))
+	replaced := map[string]bool{}
+	subject := x.Scratch.LimitSubject // the buffer is not stored back, because a value can have megabytes
+	for i := range limits {
+		l := &limits[i]
+		l.Limit, subject = x.Rule.Table.Descriptors.Find(request.Domain, request.Descriptors[i].Entries, subject[:0])
+		if l.Limit == nil {
+			continue
+		}
+		if len(l.Quotas) > 0 {
+			l.key = limiter.Key(l.Quotas[0], subject)
+		}
+		for _, name := range l.Replaces {
+			replaced[name] = true
+		}
+	}
+	for i := range limits {
+		if l := &limits[i]; l.Limit != nil && replaced[l.Name] {
+			l.Limit = nil
+		}
+	}
+	return limits
+}
+
+// isCharged reports whether the cost counts. A rejected call counts too unless it is an ordinary request, because it
+// may report work that is done.
+func (l *descriptorLimit) isCharged() bool {
+	isOrdinary := l.ask.Charge == quota.ChargeCall && l.ask.Cost == 1
+	return l.ask.Limit != nil && (l.decision.Verdict == quota.Allow || !isOrdinary)
+}
+
+// status counts the decision in the limit's metrics, and returns it as Envoy gets it.
+func (l *descriptorLimit) status() Status {
+	if l.Limit == nil || (!l.Blocked && len(l.Quotas) == 0) {
+		return Status{Unlimited: l.Limit != nil}
+	}
+	s := Status{Name: l.Name, Per: l.Per, Reset: l.Per}
+	if !l.Blocked {
+		// Envoy's units can't express a longer window.
+		s.Requests = int64(math.Round(l.Quotas[0].Rate * l.Per.Seconds()))
+		if l.Quotas[0].Monthly {
+			s.Requests = int64(l.Quotas[0].Burst)
+		}
+		s.Remaining = l.decision.Remaining
+		s.Reset = l.decision.Reset
+	}
+	if l.decision.Verdict == quota.Deny {
+		s.Reset = l.decision.RetryAfter
+	}
+	switch {
+	case !l.Blocked && l.decision.Verdict == quota.Allow:
+		l.Counts.Allowed.Add(1)
+	case l.Shadow:
+		l.Counts.WouldRefuse.Add(1)
+	default:
+		l.Counts.Refused.Add(1)
+		s.Over = true
+	}
+	return s
+}

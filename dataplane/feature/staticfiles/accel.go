@@ -1,0 +1,164 @@
+package staticfiles
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+const accelHeader = "x-accel-redirect"
+
+// accel is the filter of a route with accel_redirect.
+type accel struct {
+	source
+	prefix string        // decoded, with a final slash
+	site   filter.Filter // serves the route's files with pass_missing first; may be nil
+}
+
+func newAccel(spec *routetable.AccelRedirect, from source, site filter.Filter) *accel {
+	prefix, _ := url.PathUnescape(spec.PathPrefix) // the path has been validated
+	return &accel{source: from, prefix: strings.TrimSuffix(prefix, "/") + "/", site: site}
+}
+
+// Request implements filter.Filter.
+func (a *accel) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
+	if a.site != nil {
+		if response, hook := a.site.Request(x); response != nil || x.Result.Problem != nil {
+			return response, hook
+		}
+	}
+	return nil, &download{accel: a}
+}
+
+// fileName returns the name of the file that a value of X-Accel-Redirect selects, without its query. It returns false
+// unless the value is a clean path below the prefix.
+func (a *accel) fileName(target string) (name string, ok bool) {
+	decoded, err := url.PathUnescape(target)
+	name, hasPrefix := strings.CutPrefix(decoded, a.prefix)
+	if err != nil || !hasPrefix || strings.Contains(name, "\x00") {
+		return "", false
+	}
+	isSpecial := func(segment string) bool { return segment == "" || segment == "." || segment == ".." }
+	return name, !slices.ContainsFunc(strings.Split(name, "/"), isSpecial)
+}
+
+// download is the hook of a request whose response may name a file.
+type download struct {
+	*accel
+	body filter.Hook // closes the file; nil if no file is open
+}
+
+// Response implements filter.Hook.
+func (d *download) Response(x *exchange.Exchange) *filter.Response {
+	if x.Result.Problem != nil {
+		return nil
+	}
+	from := &x.Attempt.Response
+	value, count := message.Named(from.Fields, accelHeader)
+	if count == 0 {
+		return nil
+	}
+	if from.Status/100 != 2 {
+		from.Fields = slices.DeleteFunc(
+			from.Fields,
+			func(f message.Field) bool { return message.EqualFold(f.Name, accelHeader) },
+		)
+		return nil
+	}
+	target, _, _ := strings.Cut(string(value), "?")
+	kept := keptFields(from.Fields)
+	d.dir.host.Proxy.ReleaseUpstream(x)
+
+	name, ok := d.fileName(target)
+	if !ok || count > 1 {
+		d.reject(x, fmt.Errorf("%w: X-Accel-Redirect must be one path below %s, got %q", errNotFound, d.prefix, target))
+		return nil
+	}
+	response, err := d.send(x, name)
+	if err != nil {
+		d.reject(x, fmt.Errorf("the upstream names %q in X-Accel-Redirect: %w", name, err))
+	}
+	if response == nil {
+		return nil
+	}
+	return withFields(response, kept)
+}
+
+// Finish implements filter.Hook.
+func (d *download) Finish(x *exchange.Exchange, err error) {
+	if d.body != nil {
+		d.body.Finish(x, err)
+	}
+}
+
+// send returns the response with a file. It returns nil without an error if it has rejected the request.
+func (d *download) send(x *exchange.Exchange, name string) (*filter.Response, error) {
+	d.lookups <- struct{}{}
+	defer func() { <-d.lookups }()
+	for try := 1; ; try++ {
+		response, err := d.serve(x, name, try > 1)
+		if !errors.Is(err, errChanged) || try == maxTries {
+			return response, err
+		}
+	}
+}
+
+func (d *download) serve(x *exchange.Exchange, name string, isRetry bool) (response *filter.Response, err error) {
+	found := search{directory: d.dir, reopens: isRetry}
+	defer found.close()
+	f, err := found.find(name)
+	if err != nil {
+		return nil, err
+	}
+	response, d.body, err = respond(
+		x,
+		&found,
+		d.withETag(x, f),
+		labels{mediaType: mediaTypes{}.of(name), private: true},
+	)
+	return response, err
+}
+
+// reject responds with the error for a file that cannot be sent. A missing file is logged too, because the upstream has
+// expected it to exist.
+func (d *download) reject(x *exchange.Exchange, err error) {
+	if errors.Is(err, errNotFound) || errors.Is(err, errIsDirectory) || errors.Is(err, errNotRegular) {
+		d.logFailure(x, err)
+	}
+	x.Result.Reject(d.problemOf(x, err))
+}
+
+// keptFields returns copies of the upstream's headers that go with the file. The upstream's validators are not among them,
+// because they describe its own empty response.
+func keptFields(fields []message.Field) (kept []message.Field) {
+	names := [...]string{"content-type", "content-disposition", "cache-control", "expires", "set-cookie", "vary"}
+	for _, f := range fields {
+		i := slices.IndexFunc(names[:], func(name string) bool { return message.EqualFold(f.Name, name) })
+		if i >= 0 && len(f.Value) > 0 {
+			kept = appendField(kept, names[i], bytes.Clone(f.Value))
+		}
+	}
+	return kept
+}
+
+// withFields returns a response in which the upstream's headers replace the file's headers of the same names. It makes a
+// copy, because requests share the response with a small file.
+func withFields(response *filter.Response, upstream []message.Field) *filter.Response {
+	if response.Status == 304 { // it has no content that a type could describe
+		upstream = slices.DeleteFunc(upstream, func(f message.Field) bool { return f.ID == message.ContentType })
+	}
+	own := *response
+	own.Fields = slices.DeleteFunc(slices.Clone(response.Fields), func(f message.Field) bool {
+		return slices.ContainsFunc(upstream, func(other message.Field) bool { return bytes.Equal(other.Name, f.Name) })
+	})
+	own.Fields = append(own.Fields, upstream...)
+	return &own
+}

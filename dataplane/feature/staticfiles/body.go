@@ -1,0 +1,59 @@
+package staticfiles
+
+import (
+	"io"
+	"os"
+	"sync"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+)
+
+const bufferSize = 32 << 10
+
+var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
+
+// body is a part of an open file. It is a message.FileStream, and the hook that closes the file.
+type body struct {
+	file   *os.File
+	rest   span
+	buffer *[bufferSize]byte // nil until the first call of Next
+}
+
+// Section implements message.FileStream.
+func (b *body) Section() (file *os.File, offset int64) { return b.file, b.rest.offset }
+
+// Next implements message.Stream.
+func (b *body) Next() ([]byte, error) {
+	if b.rest.length == 0 {
+		return nil, io.EOF
+	}
+	if b.buffer == nil {
+		b.buffer = buffers.Get().(*[bufferSize]byte)
+	}
+	piece := b.buffer[:min(bufferSize, b.rest.length)]
+	if n, err := b.file.ReadAt(piece, b.rest.offset); n < len(piece) {
+		return nil, message.UnexpectedEOF(err)
+	}
+	b.rest.offset += int64(len(piece))
+	b.rest.length -= int64(len(piece))
+	return piece, nil
+}
+
+// Ready implements message.Stream.
+func (b *body) Ready() bool { return true }
+
+// Trailers implements message.Stream.
+func (b *body) Trailers() []message.Field { return nil }
+
+// Response implements filter.Hook. It is never called, because the request is not forwarded.
+func (b *body) Response(*exchange.Exchange) *filter.Response { return nil }
+
+// Finish implements filter.Hook.
+func (b *body) Finish(*exchange.Exchange, error) {
+	_ = b.file.Close()
+	if b.buffer != nil {
+		buffers.Put(b.buffer)
+	}
+}

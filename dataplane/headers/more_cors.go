@@ -1,0 +1,23 @@
+package headers
+
+import (
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// corsOf returns the CORS settings that apply to the response, or nil.
+func corsOf(x *exchange.Exchange) *routetable.CORSRule {
+	if x.Rule == nil {
+		return x.InterceptedCORS
+	}
+	return x.Rule.CORS
+}
+
+// appendCORS appends the CORS headers of the rule for the request.
+func appendCORS(x *exchange.Exchange, rule *routetable.CORSRule, fields []message.Field) []message.Field {
+	if x.Preflight {
+		return AppendPreflight(fields, rule, x.Fields, IsPreflight(x.Method, x.Fields))
+	}
+	return AppendCORS(fields, rule, x.Fields)
+}

@@ -1,0 +1,169 @@
+package link
+
+import (
+	"bytes"
+	"errors"
+	"net/netip"
+	"strconv"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/protocol/ids"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/failover"
+)
+
+// Name is the name of the header.
+const Name = "x-meshgw-link"
+
+// Header is what the forwarding gateway reports about a request. Parse does not copy its bytes.
+type Header struct {
+	Hop          int // how many gateways have forwarded the request
+	Node, Region []byte
+	Upstream     []byte
+	Endpoints    uint64 // live.Upstream.Digest for the receiver's region; zero if the sender is older than 0.6.0
+	Route        []byte
+	Tenant       []byte // empty = unknown
+	Version      uint64 // the version of the sender's table
+	Priority     failover.Priority
+	Attempt      int
+	Deadline     time.Duration // 0 = none
+	Client       netip.Addr
+	Trial        []byte // trial.Trial.Ref of the table on trial that serves the request; empty = the table in use
+	Trace        []byte // trace id in hex if there is no traceparent; else empty
+
+	// What chooses the endpoint, in case the route's rewrites have changed or removed its source in the request.
+	Hash    uint64 // the key for consistent_hash, or zero
+	Session []byte // the value of the sticky cookie, or empty
+
+	TCP         bool           // the request asks for a connection to a TCP upstream
+	ClientPort  uint16         // only for TCP
+	Destination netip.AddrPort // the address that the client has connected to; only for TCP
+}
+
+// TCPUpgrade is the value of Upgrade in the request for a connection to a TCP upstream.
+const TCPUpgrade = "meshgw-tcp"
+
+// tcpPrefix comes before the name of a TCP upstream. No name has a colon, so the receiver cannot mistake it for an
+// HTTP upstream that once had the name.
+const tcpPrefix = "tcp:"
+
+var errHeader = errors.New("malformed x-meshgw-link header")
+
+// MaxDeadline is the longest deadline that is accepted, so that none overflows.
+const MaxDeadline = 24 * time.Hour
+
+// Append appends the value of the header.
+func (l *Header) Append(b []byte) []byte {
+	b = strconv.AppendInt(append(b, "hop="...), int64(l.Hop), 10)
+	b = append(append(b, ";node="...), l.Node...)
+	b = append(append(b, ";region="...), l.Region...)
+	b = append(b, ";upstream="...)
+	if l.TCP {
+		b = append(b, tcpPrefix...)
+	}
+	b = append(b, l.Upstream...)
+	b = append(append(b, ";route="...), l.Route...)
+	if len(l.Tenant) > 0 {
+		b = append(append(b, ";tenant="...), l.Tenant...)
+	}
+	b = strconv.AppendUint(append(b, ";version="...), l.Version, 10)
+	b = append(append(b, ";priority="...), l.Priority.String()...)
+	b = strconv.AppendInt(append(b, ";attempt="...), int64(l.Attempt), 10)
+	if l.Deadline > 0 {
+		b = strconv.AppendInt(append(b, ";deadline="...), max(1, l.Deadline.Milliseconds()), 10)
+	}
+	if l.Client.IsValid() {
+		b = l.Client.AppendTo(append(b, ";client="...))
+	}
+	if l.Destination.IsValid() {
+		b = strconv.AppendUint(append(b, ";port="...), uint64(l.ClientPort), 10)
+		b = l.Destination.AppendTo(append(b, ";to="...))
+	}
+	if len(l.Trial) > 0 {
+		b = append(append(b, ";trial="...), l.Trial...)
+	}
+	if len(l.Trace) > 0 {
+		b = append(append(b, ";trace="...), l.Trace...)
+	}
+	if l.Endpoints != 0 {
+		b = strconv.AppendUint(append(b, ";endpoints="...), l.Endpoints, 10)
+	}
+	if l.Hash != 0 {
+		b = strconv.AppendUint(append(b, ";hash="...), l.Hash, 10)
+	}
+	if len(l.Session) > 0 {
+		b = append(append(b, ";session="...), l.Session...)
+	}
+	return b
+}
+
+// Parse parses the value of the header. hop, node, region and upstream are required.
+func Parse(value []byte) (Header, error) {
+	l := Header{Priority: failover.Normal}
+	for part := range bytes.SplitSeq(value, []byte{';'}) {
+		key, text := message.CutByte(part, '=')
+		if err := l.set(string(key), text); err != nil {
+			return Header{}, err
+		}
+	}
+	lacksName := len(l.Node) == 0 || len(l.Region) == 0 || len(l.Upstream) == 0
+	if l.Hop < 1 || lacksName {
+		return Header{}, errHeader
+	}
+	return l, nil
+}
+
+func (l *Header) set(key string, text []byte) (err error) {
+	number := func(most int64) int64 {
+		n, bad := message.ParseLength(text)
+		if bad != nil || n > most {
+			err = errHeader
+		}
+		return n
+	}
+	switch key {
+	case "hop":
+		l.Hop = int(number(1 << 10))
+	case "node":
+		l.Node = text
+	case "region":
+		l.Region = text
+	case "upstream":
+		l.Upstream, l.TCP = bytes.CutPrefix(text, []byte(tcpPrefix))
+	case "port":
+		l.ClientPort = uint16(number(1<<16 - 1))
+	case "to":
+		l.Destination, err = netip.ParseAddrPort(string(text))
+	case "route":
+		l.Route = text
+	case "tenant":
+		l.Tenant = text
+	case "version":
+		l.Version = uint64(number(1 << 62))
+	case "attempt":
+		l.Attempt = int(number(1 << 10))
+	case "deadline":
+		l.Deadline = time.Duration(number(MaxDeadline.Milliseconds())) * time.Millisecond
+	case "priority":
+		l.Priority, err = failover.ParsePriority(string(text))
+	case "client":
+		l.Client, err = netip.ParseAddr(string(text))
+	case "trial":
+		l.Trial = text
+	case "hash":
+		l.Hash, err = strconv.ParseUint(string(text), 10, 64)
+	case "endpoints":
+		l.Endpoints, err = strconv.ParseUint(string(text), 10, 64)
+	case "session":
+		l.Session = text
+	case "trace":
+		if !ids.IsTraceID(text) {
+			return errHeader
+		}
+		l.Trace = text
+	}
+	if err != nil {
+		return errHeader
+	}
+	return nil
+}

@@ -1,0 +1,68 @@
+// Package admit decides whether a request may proceed. It checks the client's address, the node's load,
+// the credentials, the tenant, the size of the request, and the rate and concurrency limits.
+package admit
+
+import (
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
+)
+
+// Admit decides whether the request may continue: by load, by the state of its rule, by client and
+// by size of the body.
+func (a *Access) Admit(x *exchange.Exchange) bool {
+	isAdmitted := a.checkRequest(x)
+	keepInRegions(x, x.Tenant) // after a rejection too, because an upstream may supply the error page
+	if !isAdmitted || x.Preflight {
+		return isAdmitted
+	}
+	if _, ok := x.Rule.TargetFor(x.Tenant); !ok {
+		return x.Result.Reject(problem.Error{
+			Code:   problem.NoUpstreamForTenant,
+			Detail: "The route has no upstream for this tenant.",
+		})
+	}
+	return true
+}
+
+func (a *Access) checkRequest(x *exchange.Exchange) bool {
+	r := x.Rule
+	tenantFromHeader(x)
+	switch {
+	case !a.Load.HasCapacity(x):
+		return false
+	case r.Unservable != "":
+		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: r.Unservable})
+	case !r.AdmitsAddress(x.Client):
+		return denyAddress(x, a.Denied.Route)
+	case r.MaxBody > 0 && x.Length > r.MaxBody && !x.GRPC:
+		return x.Result.Reject(problem.BodyTooLarge())
+	case !a.Limits.checkGuesses(x):
+		return false
+	case !a.authenticate(x):
+		a.Limits.settleGuess(x)
+		return false
+	case x.Preflight: // a preflight has no credentials
+		return true
+	}
+	refusal, isRefused := tenantRefusal(x)
+	switch {
+	case !isRefused:
+		return true
+	case x.ForeignCert:
+		return x.Result.Reject(exchange.Misdirected())
+	}
+	return x.Result.Reject(refusal)
+}
+
+// tenantRefusal returns the error for a request whose tenant may not use the route.
+func tenantRefusal(x *exchange.Exchange) (refusal problem.Error, isRefused bool) {
+	switch t := x.TenantRule(); {
+	case t != nil && t.Suspended:
+		return problem.Error{Code: problem.TenantSuspended, Detail: "The tenant is suspended."}, true
+	case x.Rule.AdmitsTenant(t):
+		return problem.Error{}, false
+	case len(x.Rule.Plans) > 0:
+		return problem.Error{Code: problem.PlanNotAllowed, Detail: "The route is not open to this plan."}, true
+	}
+	return problem.Error{Code: problem.Denied, Detail: "The route is not open to this tenant."}, true
+}

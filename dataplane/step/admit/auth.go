@@ -1,0 +1,373 @@
+package admit
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/dataplane/credentials"
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/headers"
+	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
+	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/internal/auth"
+
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// Authentication checks the credentials of requests.
+type Authentication struct {
+	Now            func() time.Time
+	Log            zerolog.Logger
+	Headers        *headers.Writer
+	PasswordChecks chan struct{}   // semaphore
+	Tokens         auth.TokenCache // if nil, each key set has a small cache
+
+	Conns           *upstream.Registry // registers the connections to auth services
+	ResponseBuffers *sync.Pool
+}
+
+// authenticate accepts a request that one of the rule's methods accepts, or all. It runs after the
+// cheaper checks of admit, and before limits, which may count by tenant. From then on the client's
+// values of copy_headers are ignored, even if no auth service was asked.
+func (an *Authentication) authenticate(x *exchange.Exchange, access *Access) bool {
+	admitting, accepted := an.checkMethods(x, access)
+	x.AuthHeaders = x.Rule.Auth.CopiedHeaders
+	x.Authenticated = accepted && !x.Preflight
+	if x.Authenticated && len(x.Rule.Auth.Methods) > 1 && !x.Rule.Auth.NeedsAll {
+		access.removeUnverified(x, admitting)
+	}
+	if accepted && (x.APIKey.Expired || x.Tenant == nil || !x.Tenant.IsStored()) {
+		x.APIKey = credentials.KeyLabel{} // another method has identified the client
+	}
+	return accepted
+}
+
+// checkMethods reports whether the rule's methods accept a request. admitting is the position of the method that has
+// accepted it, if one was needed.
+func (an *Authentication) checkMethods(x *exchange.Exchange, access *Access) (admitting int, accepted bool) {
+	a := x.Rule.Auth
+	if x.Preflight {
+		return 0, true // browsers never send credentials with them (Fetch, section 4.8)
+	}
+	if len(a.Methods) == 0 {
+		an.tenantFromCert(x)
+		return 0, true
+	}
+	needsOneTenant := a.NeedsAll && x.Rule.Spec.HasTenantClaim()
+	if needsOneTenant {
+		x.Tenant = nil // the header of a trusted proxy is no credential
+	}
+	var why *authError
+	for i := range a.Methods {
+		earlier := len(x.AuthUpstreamFields)
+		tenant := x.Tenant
+		r := an.check(x, &a.Methods[i], access)
+		if x.Tenant != tenant {
+			keepInRegions(x, x.Tenant) // a later method may replace the tenant
+		}
+		if r == nil && needsOneTenant {
+			r = twoTenants(tenant, x.Tenant)
+		}
+		x.AuthUpstreamFields = withoutRepeated(x.AuthUpstreamFields, earlier)
+		if r != nil && r.rank == feature.BadCredentials && r.StatusCode() == 401 {
+			x.Scratch.Tally.WrongCredentials = true
+		}
+		switch {
+		case r == nil && (!a.NeedsAll || i == len(a.Methods)-1):
+			return i, true
+		case r != nil && a.NeedsAll:
+			x.Result.Problem = &r.Error
+			return 0, false
+		case r != nil && (why == nil || r.outranks(why, x)):
+			why = r
+		}
+	}
+	x.Result.Problem = &why.Error
+	return 0, false
+}
+
+// withoutRepeated removes the headers of the latest method that an earlier method has already set. The first earlier
+// fields are those of the earlier methods. A single method may still give a header several values.
+func withoutRepeated(fields []message.Field, earlier int) []message.Field {
+	if earlier == 0 {
+		return fields
+	}
+	kept := slices.DeleteFunc(fields[earlier:], func(f message.Field) bool {
+		return headers.HasField(fields[:earlier], f.Name)
+	})
+	return fields[:earlier+len(kept)]
+}
+
+// check returns nil if a method accepts the credentials, and sets the tenant of the request.
+func (an *Authentication) check(x *exchange.Exchange, m *live.AuthMethod, access *Access) *authError {
+	switch {
+	case m.Feature != nil:
+		return access.checkWithFeature(x, m)
+	case m.JWT != nil:
+		return an.checkToken(x, m, access)
+	case m.APIKey != nil:
+		return checkAPIKey(x, m.APIKey)
+	case m.Basic != nil:
+		return an.checkPassword(x, m.Users)
+	case m.MTLS != nil:
+		return an.checkCertificate(x)
+	case m.Forward != nil:
+		return an.checkWithService(x, m)
+	}
+	return authUnavailable("This gateway does not have the route's method of authentication.")
+}
+
+// checkWithFeature asks a method that is a feature. The methods after it read the headers that it has set.
+func (a *Access) checkWithFeature(x *exchange.Exchange, method *live.AuthMethod) *authError {
+	m := method.Feature.(feature.AuthMethod)
+	earlier := x.Claims
+	earlierFields := len(x.AuthUpstreamFields)
+	tenant := x.Tenant
+	if e := m.Authenticate(x); e != nil {
+		x.Claims = earlier // another method may accept the request
+		return &authError{e.Error, e.Rank}
+	}
+	if claim := routetable.TenantClaimOf(method.Auth); claim != "" {
+		if e := a.useClaimedTenant(x, x.Claims, claim); e != nil {
+			x.Claims = earlier
+			x.AuthUpstreamFields = x.AuthUpstreamFields[:earlierFields]
+			return e
+		}
+	} else if earlier == nil && x.Tenant == tenant {
+		tenantFromClaims(x)
+	}
+	x.AuthHeaders = slices.Concat(x.AuthHeaders, m.Headers())
+	for i := range x.AuthUpstreamFields {
+		x.ReplacedHeaders |= live.GatewayHeader(string(x.AuthUpstreamFields[i].Name))
+	}
+	return nil
+}
+
+// authError is the error response to a request that a method rejects.
+type authError struct {
+	problem.Error
+	rank feature.AuthRank
+}
+
+// outranks reports whether the client of x should get e instead of the error of an earlier method. Among errors of the
+// same rank, a browser gets the redirect to a login page, so that the order of the methods does not matter to it.
+func (e *authError) outranks(earlier *authError, x *exchange.Exchange) bool {
+	if e.rank != earlier.rank {
+		return e.rank > earlier.rank
+	}
+	return e.Status/100 == 3 && earlier.Status/100 != 3 && feature.IsNavigation(x)
+}
+
+// missingCredentials is the error for a request without credentials.
+func missingCredentials(x *exchange.Exchange) *authError {
+	return &authError{
+		problem.Error{
+			Code:   problem.Unauthenticated,
+			Detail: "The route requires credentials.",
+			Fields: x.Rule.Auth.MissingChallenge,
+		},
+		feature.NoCredentials,
+	}
+}
+
+// invalidCredentials is the error for a request with wrong credentials.
+func invalidCredentials(x *exchange.Exchange, detail string) *authError {
+	return &authError{
+		problem.Error{Code: problem.Unauthenticated, Detail: detail, Fields: x.Rule.Auth.InvalidChallenge},
+		feature.BadCredentials,
+	}
+}
+
+// authUnavailable is the error for a request whose credentials cannot be checked now.
+func authUnavailable(detail string) *authError {
+	return &authError{
+		problem.Error{
+			Code:   problem.Unauthenticated,
+			Status: 503,
+			Detail: detail,
+			Fields: message.Append(nil, "retry-after", []byte("1")),
+		},
+		feature.Undecided,
+	}
+}
+
+// checkAPIKey accepts the API keys of tenants.
+func checkAPIKey(x *exchange.Exchange, method *routetable.APIKey) *authError {
+	key, count := credentials.FindKey(method, x.FieldsFor(method.Header), x.QueryKeys)
+	switch {
+	case count == 0:
+		return missingCredentials(x)
+	case count > 1:
+		return invalidCredentials(x, "The request has more than one API key.")
+	}
+	t, label := x.Rule.Table.IdentifyAPIKey(x.Rule.Rule, method.Header, key)
+	if t != nil || label.Expired {
+		x.APIKey = label
+	}
+	if t == nil {
+		return invalidCredentials(x, "The API key is not valid.")
+	}
+	x.UseTenant(t)
+	if !t.IsStored() {
+		return nil
+	}
+	if refusal, isRefused := tenantRefusal(x); isRefused { // now, because a later method may replace the tenant
+		return &authError{refusal, feature.NotAllowed}
+	}
+	return nil
+}
+
+// authorization returns the value of Authorization; nil unless the request has exactly one.
+func authorization(x *exchange.Exchange) []byte {
+	value, count := message.Named(x.FieldsFor("authorization"), "authorization")
+	if count != 1 {
+		return nil // with two headers, an upstream might use the unchecked value
+	}
+	return value
+}
+
+// checkToken accepts bearer tokens (JWT).
+func (an *Authentication) checkToken(x *exchange.Exchange, m *live.AuthMethod, access *Access) *authError {
+	token, ok := auth.Bearer(authorization(x))
+	if !ok {
+		return missingCredentials(x)
+	}
+	t, err := m.Keys.VerifyWith(an.Tokens, an.Now(), token, &m.Policy)
+	if errors.Is(err, auth.ErrUnknownKey) {
+		access.Load.waiting.Add(1) // otherwise invented tokens could use up the limit of requests in flight
+		if m.Keys.Reload() {
+			t, err = m.Keys.VerifyWith(an.Tokens, an.Now(), token, &m.Policy)
+		}
+		access.Load.waiting.Add(-1)
+	}
+	switch {
+	case err == nil:
+		return access.admitToken(x, m.Auth, t)
+	case errors.Is(err, auth.ErrTooLarge):
+		detail := fmt.Sprintf("The token is larger than the limit of %d KiB.", auth.MaxTokenSize>>10)
+		return invalidCredentials(x, detail)
+	case errors.Is(err, auth.ErrNoKeys):
+		return authUnavailable("The keys that verify tokens are not loaded yet. Try again in a few seconds.")
+	case errors.Is(err, auth.ErrExpired):
+		return invalidCredentials(x, "The token has expired.")
+	case errors.Is(err, auth.ErrNotBefore):
+		return invalidCredentials(x, "The token is not valid yet.")
+	case errors.Is(err, auth.ErrNoExpiry):
+		return invalidCredentials(x, "The token has no expiration time. The claim exp is required.")
+	case errors.Is(err, auth.ErrTokenType):
+		const detail = "The type of the token (typ) is not JWT or at+jwt, " +
+			"and the route does not list it in additional_types."
+		return invalidCredentials(x, detail)
+	case errors.Is(err, auth.ErrIssuer), errors.Is(err, auth.ErrAudience):
+		return invalidCredentials(x, "The issuer or audience of the token does not match this route.")
+	}
+	return invalidCredentials(x, "The token is malformed, or its signature cannot be verified.")
+}
+
+// admitToken accepts a verified token if it has the claims that the route requires.
+func (a *Access) admitToken(x *exchange.Exchange, method *routetable.Auth, t *auth.Token) *authError {
+	spec := method.JWT
+	if subject := t.Claim("sub"); len(subject) > 0 {
+		x.User = message.UnsafeBytes(subject[0])
+	}
+	rules := credentials.ClaimRules{Require: spec.Require, AllowUnverifiedEmail: spec.AllowUnverifiedEmail}
+	if why := rules.Denial(t); why != "" {
+		e := denied("The token " + why)
+		e.Fields = credentials.DenialFields(method, &rules, t)
+		return e
+	}
+	if spec.TenantClaim == "" {
+		x.Claims = t
+		tenantFromClaims(x)
+		return nil
+	}
+	if e := a.useClaimedTenant(x, t, spec.TenantClaim); e != nil {
+		return e
+	}
+	x.Claims = t
+	return nil
+}
+
+const (
+	// passwordCheckWait is how long a request may wait for a password check.
+	passwordCheckWait = time.Second
+	// maxCredentials is how many bytes of credentials are decoded without allocating.
+	maxCredentials = 512
+)
+
+// MaxPasswordChecks is how many passwords are checked concurrently. Half of the CPUs stay free
+// while somebody guesses passwords, and with 8 at most argon2id uses up to half a GiB of memory.
+func MaxPasswordChecks() int { return min(max(1, runtime.GOMAXPROCS(0)/2), 8) }
+
+// checkPassword accepts user names and passwords (HTTP Basic).
+func (an *Authentication) checkPassword(x *exchange.Exchange, users *auth.Users) *authError {
+	if x.Scratch.Credentials == nil {
+		x.Scratch.Credentials = make([]byte, 0, maxCredentials)
+	}
+	login, ok := auth.Basic(x.Scratch.Credentials, authorization(x))
+	if !ok {
+		return missingCredentials(x)
+	}
+	verdict := users.Cached(login)
+	if verdict == auth.NotCached {
+		if !an.acquirePasswordCheck() {
+			return &authError{
+				problem.Error{
+					Code:   problem.Overloaded,
+					Detail: "Too many password checks are waiting. Try again in a few seconds.",
+				},
+				feature.Undecided,
+			}
+		}
+		defer func() { <-an.PasswordChecks }()
+		verdict = users.Cached(login)
+		if verdict == auth.NotCached && users.Check(login) { // another request may have checked it meanwhile
+			verdict = auth.Admitted
+		}
+	}
+	switch verdict {
+	case auth.Admitted:
+		x.User = login.Name
+		return nil
+	case auth.NoUsers:
+		return authUnavailable("The password file is not loaded yet. Try again in a few seconds.")
+	case auth.NotCached, auth.Refused:
+	}
+	return invalidCredentials(x, "The user name or the password is wrong.")
+}
+
+// acquirePasswordCheck waits up to passwordCheckWait for a free slot, and reports whether it got
+// one.
+func (an *Authentication) acquirePasswordCheck() bool {
+	select {
+	case an.PasswordChecks <- struct{}{}:
+		return true
+	case <-time.After(passwordCheckWait):
+		return false
+	}
+}
+
+// checkCertificate accepts client certificates that the listener has verified.
+func (an *Authentication) checkCertificate(x *exchange.Exchange) *authError {
+	switch {
+	case x.ForeignCert, x.SNI != "" && x.SNI != string(x.Host):
+		// HTTP/2 clients may reuse a connection for other hosts. The certificate was presented for
+		// the first host only, whose CAs may be others.
+		return &authError{exchange.Misdirected(), feature.NotAllowed}
+	case x.ClientCert == nil:
+		return missingCredentials(x)
+	case !x.ClientCert.Valid(an.Now()):
+		return invalidCredentials(x, "The client's certificate has expired.")
+	}
+	an.tenantFromCert(x)
+	return nil
+}

@@ -1,0 +1,97 @@
+package admit_test
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/test/proxytest"
+)
+
+// counter admits every request, and adds up what the data plane counts.
+type counter struct {
+	limiter
+	inAdvance bool
+	sum       atomic.Int64
+}
+
+func (c *counter) Configure([]*quota.Limit)                        {}
+func (c *counter) Release([]quota.Ask)                             {}
+func (c *counter) Take(asks []quota.Ask) quota.Decision            { return quota.Decision{Limit: asks[0].Limit} }
+func (c *counter) Count(_ *quota.Limit, _ quota.Key, amount int64) { c.sum.Add(amount) }
+func (c *counter) CountsInAdvance() bool                           { return c.inAdvance }
+
+func startCounting(t *testing.T, c *counter, limit string) *gateway {
+	t.Helper()
+	const file = `
+upstreams: [{name: app, endpoints: ["${SERVICE}"], circuit_breaker: {enabled: false}}]
+limits: [{name: calls, %s}]
+routes: [{name: app, upstream: app, limits: [calls]}]`
+	g := &gateway{t: t, hanging: make(chan struct{}, 2)}
+	g.Gateway = proxytest.Start(t, proxytest.Config{
+		Routes:  fmt.Sprintf(file, limit),
+		Service: http.HandlerFunc(g.serveAndKeepUpgrades),
+		Plane:   dataplane.Config{Limiter: c},
+	})
+	return g
+}
+
+func (g *gateway) serveAndKeepUpgrades(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Upgrade") == "" {
+		g.serve(w, r)
+		return
+	}
+	conn, rw, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		g.t.Error(err)
+		return
+	}
+	defer conn.Close()
+	fmt.Fprint(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n")
+	_, _ = rw.ReadByte() // until the client closes the connection
+}
+
+func TestEachRequestIsCountedOnceForItsMonth(t *testing.T) {
+	t.Parallel()
+	for limit, want := range map[string]int64{
+		"rate: 9/month":                           3,
+		"rate: 9/month, count: 2xx":               2,
+		"rate: 9/month, shadow: true":             3,
+		"rate: 9/month, count: 2xx, shadow: true": 2,
+		"rate: 9/month, scope: node":              0,
+		"rate: 9/d":                               0,
+	} {
+		for _, inAdvance := range []bool{false, true} {
+			c := &counter{inAdvance: inAdvance}
+			g := startCounting(t, c, limit)
+			g.expect("/200", "200 200")
+			g.expect("/404", "404")
+			if got := c.sum.Load(); got != want {
+				t.Errorf("%s, in advance %v: %d requests were counted, want %d", limit, inAdvance, got, want)
+			}
+		}
+	}
+}
+
+func TestAnOpenRequestIsNotCountedButAnOpenWebSocketIs(t *testing.T) {
+	t.Parallel()
+	c := new(counter)
+	g := startCounting(t, c, "rate: 9/month, count: 2xx")
+	defer g.hang()()
+	conn, err := net.Dial("tcp", g.Addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprint(conn, "GET / HTTP/1.1\r\nHost: app\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n")
+	status, err := bufio.NewReader(conn).ReadString('\n')
+	if got := c.sum.Load(); !strings.Contains(status, "101") || got != 1 {
+		t.Errorf("got %q, the error %v and the count %d, want 101 and 1", status, err, got)
+	}
+}

@@ -1,0 +1,127 @@
+package admit
+
+import (
+	"sync"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
+	"github.com/meshgw/meshgw/quota"
+)
+
+// Limiter decides whether requests are within their limits. It must be safe for concurrent use.
+type Limiter interface {
+	// Key returns the key of a subject of l.
+	Key(l *quota.Limit, subject []byte) quota.Key
+	// Name stores the subject of a key in readable form. It is called for those decisions that have First set.
+	// Quoted values in the subject come from the client and may be credentials, so they must not be shown.
+	Name(k quota.Key, subject string)
+	// Take counts one request against all of asks, and returns the decision. It does not keep the
+	// slice.
+	Take(asks []quota.Ask) quota.Decision
+	// Wait returns the decision on a request that Take has delayed. It returns after about half a
+	// second at most, for a queue after its wait, or as soon as gone reports that the client has disconnected.
+	// A request that has both regional and other limits can get the verdict Wait once more, with a new ticket.
+	Wait(t quota.Ticket, gone func() bool) quota.Decision
+	// Release frees the concurrency slots of an allowed request.
+	Release(asks []quota.Ask)
+}
+
+// Limits applies the limits of the table to requests.
+type Limits struct {
+	Limiter Limiter
+	Pending *sync.WaitGroup // counts the decisions that no request waits for
+}
+
+// Check rejects the request if a limit of its route or tenant is exceeded.
+func (checker *Limits) Check(x *exchange.Exchange) bool {
+	if x.Preflight {
+		return true
+	}
+	if len(x.Rule.Limits) == 0 && (x.Tenant == nil || x.Tenant.Limit == nil) {
+		checker.countShadows(x)
+		return true
+	}
+	asks := checker.asks(x)
+	d, taken := checker.take(x, asks)
+	if d.Verdict == quota.Deny && x.WaitedForLimit && isGone(x) {
+		return x.Result.Reject(exchange.ClientClosed())
+	}
+	x.LimitDecision = checker.endWithPeriod(x, d)
+	countDecision(x)
+	if d.First {
+		checker.labelKeys(x, asks)
+	}
+	checker.noteMonthlyQuotas(x, asks)
+	if d.Verdict != quota.Allow {
+		return reject(x)
+	}
+	x.HeldLimits = taken
+	checker.countAdmitted(x, taken)
+	checker.countShadows(x)
+	return true
+}
+
+// reject rejects a request that x.LimitDecision has denied. Such a request counts at no limit.
+func reject(x *exchange.Exchange) bool {
+	x.Scratch.Tally.Open = x.Scratch.Tally.Open[:0]
+	d := &x.LimitDecision
+	if d.Limit != nil && d.Limit.Slots > 0 {
+		return x.Result.Reject(problem.Error{
+			Code:   problem.ConcurrencyExceeded,
+			Detail: "Too many concurrent requests.",
+		})
+	}
+	return x.Result.Reject(problem.Error{
+		Code:        problem.QuotaExceeded,
+		Detail:      "Rate limit exceeded: see Retry-After.",
+		MonthUsedUp: d.IsMonthUsedUp(),
+	})
+}
+
+// Release frees the concurrency slots of the request.
+func (checker *Limits) Release(x *exchange.Exchange) {
+	if x.HeldLimits != nil {
+		checker.Limiter.Release(x.HeldLimits)
+		x.HeldLimits = nil
+	}
+}
+
+// asks returns the limits that apply to the request, with its keys.
+func (checker *Limits) asks(x *exchange.Exchange) []quota.Ask {
+	asks := x.LimitAsks[:0]
+	for l := range x.Limits {
+		subject := x.AppendLimitSubject(x.Scratch.LimitSubject[:0], l.Key)
+		x.Scratch.LimitSubject = subject
+		for _, q := range l.Quotas {
+			asks = append(asks, quota.Ask{Limit: q, Key: checker.keyOf(x, l, q, subject)})
+		}
+	}
+	return asks
+}
+
+// countDecision counts an allowed request at all its limits, and a rejected one at the limit that
+// rejected it.
+func countDecision(x *exchange.Exchange) {
+	for l := range x.Limits {
+		switch {
+		case x.LimitDecision.Verdict == quota.Allow:
+			l.Counts.Allowed.Add(1)
+		case x.LimitDecision.Limit != nil && x.LimitDecision.Limit.Name == l.Name:
+			l.Counts.Refused.Add(1)
+		}
+	}
+}
+
+// labelKeys stores the readable names of the request's keys in the limiter.
+func (checker *Limits) labelKeys(x *exchange.Exchange, asks []quota.Ask) {
+	i := 0
+	for l := range x.Limits {
+		name := x.LimitSubjectName(l.Key)
+		for range l.Quotas {
+			if name != "" {
+				checker.Limiter.Name(asks[i].Key, name)
+			}
+			i++
+		}
+	}
+}

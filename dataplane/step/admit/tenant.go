@@ -1,0 +1,80 @@
+package admit
+
+import (
+	"slices"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// tenantsOf returns the tenants that the route of the request recognizes.
+func tenantsOf(x *exchange.Exchange) routetable.RouteTenants {
+	return x.Rule.Table.Compiled.TenantsOf(x.Rule.Rule)
+}
+
+// keepInRegions restricts the request to the regions of a tenant, which may be nil. Restrictions add up, so a request
+// also obeys its parent's tenant, and every tenant whose credentials it has.
+func keepInRegions(x *exchange.Exchange, t *live.Tenant) {
+	if t != nil {
+		x.Regions = x.Regions.Intersect(t.Regions)
+	}
+}
+
+// tenantFromHeader sets the tenant from a header, which only trusted proxies may send. Credentials
+// take precedence: see authenticate. Headers in copy_headers are left to the auth service.
+func tenantFromHeader(x *exchange.Exchange) {
+	if !x.Trusted {
+		return
+	}
+	t := tenantsOf(x).ByHeader(func(name string) ([]byte, bool) {
+		if slices.Contains(x.Rule.Auth.CopiedHeaders, name) {
+			return nil, false
+		}
+		return x.Header(name)
+	})
+	if t != nil {
+		x.SetTenant(t)
+	}
+}
+
+// tenantFromAuthService sets the tenant from a header that an auth service set, unless the request
+// already has a tenant.
+func tenantFromAuthService(x *exchange.Exchange) {
+	if x.Tenant != nil {
+		return
+	}
+	t := tenantsOf(x).ByHeader(func(name string) ([]byte, bool) {
+		value, count := message.Named(x.AuthUpstreamFields, name)
+		return value, count > 0
+	})
+	if t != nil {
+		x.SetTenant(t)
+	}
+}
+
+// tenantFromCert sets the tenant from the client certificate, if there is one.
+func (an *Authentication) tenantFromCert(x *exchange.Exchange) {
+	if x.ClientCert == nil || !x.ClientCert.Valid(an.Now()) {
+		return
+	}
+	for _, name := range x.ClientCert.Names() {
+		if t := tenantsOf(x).BySAN(name); t != nil {
+			x.SetTenant(t)
+			return
+		}
+	}
+}
+
+// tenantFromClaims sets the tenant from the verified claims of the request.
+func tenantFromClaims(x *exchange.Exchange) {
+	for _, name := range x.Rule.Table.Compiled.TenantClaims() {
+		for _, value := range x.Claim(name) {
+			if owner := tenantsOf(x).ByClaim(name, value); owner != nil {
+				x.SetTenant(owner)
+				return
+			}
+		}
+	}
+}

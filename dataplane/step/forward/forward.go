@@ -1,0 +1,210 @@
+// Package forward sends a request upstream. It picks an endpoint, sends the request, and retries a
+// failed attempt at another endpoint.
+package forward
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/headers"
+	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/metrics"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
+	"github.com/meshgw/meshgw/dataplane/tcpproxy"
+	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
+	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/internal/sched"
+	"github.com/meshgw/meshgw/internal/sched/pause"
+)
+
+// Forwarder sends requests to endpoints, and copies of them to mirrors. Each stage of an attempt is
+// a method, for HTTP/1.1 and HTTP/2.
+type Forwarder struct {
+	Log       zerolog.Logger
+	Metrics   *metrics.Requests
+	Headers   *headers.Writer
+	Sticky    *live.StickySessions
+	Regions   *live.Planner
+	Endpoints *endpoint.Node
+	Pauses    *pause.Detector
+	Spawn     func(func())
+	Random    func() uint64 // nil = math/rand/v2
+
+	Conns           *upstream.Registry
+	ResponseBuffers *sync.Pool // *[]byte of BufferSize
+	CopyBuffers     sync.Pool  // *[]byte of ReadBuffer
+
+	Table    *atomic.Pointer[live.Table]
+	Tunnels  *tcpproxy.Tunnels
+	Draining *atomic.Bool // the node is about to stop
+
+	sends sched.Sends // over HTTP/1.1; a connection of HTTP/2 batches its frames itself
+}
+
+// Forward gets the response of an endpoint, and retries as the upstream allows. There is nothing to
+// do if the rule has a response of its own.
+func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
+	if x.Preflight ||
+		x.IsFinalHop() ||
+		x.Rule.Respond != nil ||
+		x.Rule.Redirect != nil {
+		return true
+	}
+	setTarget(x)
+	if x.Upgrade != nil {
+		fw.awaitFirstCheck(x)
+	}
+	u := x.Target.Upstream
+	if u == nil { // this share of the split has a response of its own
+		x.Rule = x.Target.Rule
+		x.Target = nil
+		return true
+	}
+	if err := translateGRPCWeb(x); err != nil {
+		return x.Result.Reject(*err)
+	}
+	if x.Length == message.Chunked && needsLength(x) {
+		if err := bufferBody(x); err != nil {
+			return x.Result.Reject(*err)
+		}
+	}
+	if x.Body != nil && !reserveForUpload(x) {
+		return x.Result.Reject(exchange.OutOfMemory())
+	}
+	fw.Regions.Wake(u)
+	fw.chooseSticky(x)
+	if !x.Target.Upstream.ServesRegions(x.Regions) {
+		return x.Result.Reject(outsideRegions()) // at once, because neither a wait nor a start would help
+	}
+	x.Attempt.Timeout = x.ResponseTimeout()
+	if x.Forwarded == nil {
+		u.Shared.Traffic.FromClients[x.Priority].Add(1)
+		if u.Rejects(x.Priority) {
+			fw.countFullRegions(u)
+			return fw.rejectForRoom(x)
+		}
+	} else {
+		x.Attempt.Timeout = exchange.Shorter(x.Attempt.Timeout, x.Forwarded.Deadline)
+	}
+	u.Shared.Budget.Request(x.Start)
+	fw.mirror(x)
+	// The gateway that has forwarded a request has already made the target's changes.
+	if own := x.Target.Rule; own != nil && x.Forwarded == nil {
+		x.Rule = own
+		x.ReplacedHeaders |= own.ReplacedHeaders
+	}
+	// x.Start would be too early: the wait for the client, for credentials or for a filter is not the endpoint's
+	// latency.
+	now := time.Now()
+	x.Attempt.FirstPick = now
+	e, err := fw.pick(x, now)
+	if err != nil {
+		e = fw.awaitFirst(x)
+		if e == nil {
+			return false
+		}
+		now = time.Now()
+	}
+	return fw.attemptAll(x, fw.admit(x, e, now), now)
+}
+
+// attemptAll makes the attempt that was admitted at now, and then the retries.
+func (fw *Forwarder) attemptAll(x *exchange.Exchange, a admission, now time.Time) bool {
+	for ; a.endpoint != nil; now = time.Now() {
+		f := fw.attempt(x, a.endpoint, now)
+		if f == nil {
+			answeredAt := now.Add(x.Attempt.Duration)
+			result := judgeResponse(x, answeredAt, a.slot.IsHeld())
+			failure := responseError(x)
+			fw.release(x, a, now, result, failure)
+			a, _ = fw.nextAttempt(x, failure) // if no region has room for a retry, the client gets this response
+			recordResult(x, answeredAt, x.Attempt.Endpoint, a.endpoint, result)
+			if a.endpoint == nil {
+				return fw.acceptResponse(x)
+			}
+			fw.discardResponse(x)
+			continue
+		}
+		fw.release(x, a, now, f.result, f)
+		next, lacksRoom := fw.nextAfterFailure(x, f)
+		recordResult(x, time.Now(), a.endpoint, next.endpoint, f.result)
+		// A request that may have been processed keeps its error, because "overloaded" invites the client to repeat it.
+		if next.endpoint == nil && (f.sent || !lacksRoom) {
+			return fw.rejectFailed(x, f)
+		}
+		a = next
+	}
+	return fw.rejectForRoom(x)
+}
+
+// acceptResponse makes the response of the last attempt the response for the client.
+func (fw *Forwarder) acceptResponse(x *exchange.Exchange) bool {
+	if !reserveForResponse(x) {
+		return fw.rejectResponse(x)
+	}
+	fw.takeRemoteCookie(x)
+	return !fw.replaceWithErrorPage(x)
+}
+
+// rejectFailed gives the client the error of the last attempt.
+func (fw *Forwarder) rejectFailed(x *exchange.Exchange, f *attemptError) bool {
+	if f.exhausted != "" {
+		fw.Metrics.Shed.WithLabelValues(x.Priority.String(), f.exhausted).Inc()
+	}
+	x.Result.Problem = &f.Error
+	return false
+}
+
+// noEndpoint is the error if no endpoint can take a request.
+func noEndpoint(u *live.Upstream) problem.Error {
+	for _, e := range u.Endpoints {
+		if e.State.State(time.Now()).Status == failover.Open {
+			return problem.Error{
+				Code:   problem.CircuitOpen,
+				Detail: "The upstream has no usable endpoint, and a circuit breaker is open.",
+			}
+		}
+	}
+	return problem.Error{Code: problem.NoHealthyUpstream, Detail: "The upstream has no usable endpoint."}
+}
+
+// maxPending is how many requests, including this one, may wait for the upstream.
+//
+// Without max_connections in the route file, a queue means that this region is overloaded. At most half as many
+// forwarded requests may then wait as can run at once, so the wait is about half a request's duration. This keeps them
+// from slowing down this region, and the gateway that has forwarded them can still try another region.
+func maxPending(x *exchange.Exchange) int {
+	u := x.Target.Upstream
+	if x.Forwarded == nil || u.Spec.MaxConnections > 0 {
+		return u.MaxPending
+	}
+	return min(u.MaxPending, max(1, u.RegionPlan.Load().MaxConcurrent/2))
+}
+
+// replaceWithErrorPage reports whether the response is an error of another gateway for which the
+// route has an error page. It then sets that error for this request.
+func (fw *Forwarder) replaceWithErrorPage(x *exchange.Exchange) bool {
+	if x.Attempt.Endpoint.Gateway == "" || !x.Rule.HasErrorPages() {
+		return false
+	}
+	for i := range x.Attempt.Response.Fields {
+		if f := &x.Attempt.Response.Fields[i]; message.EqualFold(f.Name, "x-meshgw-error") {
+			r := problem.Error{
+				Code:   problem.ParseCode(f.Value),
+				Status: x.Attempt.Response.Status,
+				Detail: "Another gateway could not serve the request.",
+			}
+			if r.Code != problem.NoError && x.ErrorPage(&r) != nil {
+				fw.discardResponse(x)
+				x.Result.Problem = &r
+			}
+		}
+	}
+	return x.Result.Problem != nil
+}

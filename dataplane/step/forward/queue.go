@@ -1,0 +1,165 @@
+package forward
+
+import (
+	"errors"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
+	"github.com/meshgw/meshgw/dataplane/upstream"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
+	"github.com/meshgw/meshgw/failover"
+)
+
+// grpcQueueTimeout is how long a gRPC call without a deadline waits for a slot: endless streams may
+// hold all of them.
+const grpcQueueTimeout = 5 * time.Second
+
+// queueDeadline returns until when a request that began to wait at began may wait for a slot. Zero means no limit.
+func (fw *Forwarder) queueDeadline(x *exchange.Exchange, began time.Time) time.Time {
+	fw.excusePauses(x)
+	if by := x.Deadline(); !by.IsZero() || !x.GRPC {
+		return by
+	}
+	return began.Add(grpcQueueTimeout + fw.Pauses.Excused(began))
+}
+
+// awaitSlot waits for a free slot in the queue of e. It returns the endpoint whose slot the request has got.
+func (fw *Forwarder) awaitSlot(x *exchange.Exchange, e *endpoint.Endpoint) (*endpoint.Endpoint, *attemptError) {
+	var pickedAt time.Time
+	if !e.State.Usable() {
+		pickedAt = time.Now() // the request may be the probe of an open breaker
+	}
+	var at *endpoint.Endpoint
+	var err error
+	began := time.Now()
+	for {
+		by := fw.queueDeadline(x, began)
+		if at, err = fw.awaitLease(x, e, by); err == nil {
+			break
+		}
+		if now := time.Now(); !by.IsZero() && !now.Before(by) && fw.queueDeadline(x, began).After(now) {
+			continue // a pause has moved the deadline
+		}
+		if !errors.Is(err, upstream.ErrDismissed) || (e.State.FailsChecks() && hasAlternative(x)) {
+			break
+		}
+	}
+	if !pickedAt.IsZero() && (err != nil || at != e) {
+		e.State.CancelPick(time.Now(), pickedAt)
+	}
+	if err != nil {
+		f := fw.queueError(x, e, began, err)
+		if !errors.Is(err, upstream.ErrCanceled) {
+			f.result = failover.ResultRefused
+		}
+		return nil, f
+	}
+	fw.excuseWait(x, began)
+	return at, nil
+}
+
+// awaitLease waits in the queue of e until by, and sets x.Attempt.Lease. A request that is not bound to e moves to
+// another endpoint that has room earlier. The result is the endpoint of the lease.
+func (fw *Forwarder) awaitLease(
+	x *exchange.Exchange,
+	e *endpoint.Endpoint,
+	by time.Time,
+) (at *endpoint.Endpoint, err error) {
+	at = e
+	u := x.Target.Upstream
+	if !e.Local ||
+		u.Spec.MaxConnections == 0 ||
+		e == x.StickyEndpoint ||
+		e == x.Private.EndpointOf(u) {
+		x.Attempt.Lease, err = e.Pool.AwaitLease(maxPending(x), x, by, x.Disconnect.Done)
+		return at, err
+	}
+	x.Attempt.Lease, err = e.Pool.AwaitLeaseOr(maxPending(x), x, by, x.Disconnect.Done, func() (upstream.Lease, bool) {
+		other, lease := fw.leaseElsewhere(x, e)
+		if other != nil {
+			at = other
+		}
+		return lease, other != nil
+	})
+	return at, err
+}
+
+// leaseElsewhere moves the attempt from full to an endpoint that has room, and returns that endpoint with a lease. The
+// endpoint is nil if there is none. It uses the current route table, in which endpoints may be new or drained.
+func (fw *Forwarder) leaseElsewhere(
+	x *exchange.Exchange,
+	full *endpoint.Endpoint,
+) (*endpoint.Endpoint, upstream.Lease) {
+	u := currentUpstream(fw.Table.Load(), x)
+	if u == nil || u.Protocol != x.Target.Upstream.Protocol {
+		return nil, upstream.Lease{}
+	}
+	now := time.Now()
+	other := u.EndpointOf[u.LocalBalancer.PickWithRoom(now, fw.random(), x.Scratch.Tried, full.State)]
+	if other == nil {
+		return nil, upstream.Lease{}
+	}
+	lease, free := other.Pool.LeaseNow(now)
+	if !free {
+		return nil, upstream.Lease{}
+	}
+	if u != x.Target.Upstream {
+		fw.retarget(x, u)
+	}
+	x.Scratch.Tried[len(x.Scratch.Tried)-1] = other.State
+	return other, lease
+}
+
+// currentUpstream returns the version of a waiting request's upstream in table, or nil. A forwarded request stays with
+// the endpoints for which it was admitted.
+func currentUpstream(table *live.Table, x *exchange.Exchange) *live.Upstream {
+	if x.Forwarded != nil {
+		return table.Linked(x.Forwarded)
+	}
+	return table.Successor(x.Target.Upstream)
+}
+
+// queueError records that the request has left the queue of e without a slot, and returns the error for that.
+func (fw *Forwarder) queueError(x *exchange.Exchange, e *endpoint.Endpoint, began time.Time, err error) *attemptError {
+	now := time.Now()
+	switch {
+	case errors.Is(err, upstream.ErrCanceled):
+		fw.recordAttempt(x, e, now, 0, failover.Canceled.String())
+		return &attemptError{Error: exchange.ClientClosed()}
+	case errors.Is(err, upstream.ErrDismissed):
+		fw.excuseWait(x, began)
+		fw.recordAttempt(x, e, now, 0, failover.Stalled.String())
+		return &attemptError{Error: noEndpoint(x.Target.Upstream), dismissed: true}
+	case errors.Is(err, upstream.ErrPendingFull):
+		fw.recordAttempt(x, e, now, 0, problem.PendingFull.String())
+		fw.Metrics.Shed.WithLabelValues(x.Priority.String(), "pending_full").Inc()
+		return &attemptError{
+			Error: problem.Error{Code: problem.PendingFull, Detail: "Too many requests are waiting for the upstream."},
+		}
+	case x.GRPC && !x.IsPastGRPCDeadline(now):
+		fw.recordAttempt(x, e, now, 0, problem.PendingFull.String())
+		fw.Metrics.Shed.WithLabelValues(x.Priority.String(), "pending_full").Inc()
+		return &attemptError{
+			Error: problem.Error{
+				Code:   problem.PendingFull,
+				Detail: "The upstream has reached its limit of concurrent calls, and none ended in time.",
+			},
+		}
+	default:
+		fw.recordAttempt(x, e, now, 0, failover.TimedOut.String())
+		return &attemptError{
+			Error: problem.Error{Code: problem.UpstreamTimeout, Detail: "No upstream connection became free in time."},
+		}
+	}
+}
+
+// excuseWait extends the request timeout by the time for which the request has been in the queue since began. Otherwise
+// an overloaded endpoint would get only requests that have no time left, and would be blamed for their timeouts. The
+// deadline of a gRPC call belongs to the client, and stays.
+func (fw *Forwarder) excuseWait(x *exchange.Exchange, began time.Time) {
+	if x.Attempt.Timeout > 0 && !x.MayStaySilent() {
+		x.Attempt.Timeout += fw.Pauses.Running(began) // excusePauses adds the rest
+	}
+}

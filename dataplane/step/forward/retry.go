@@ -1,0 +1,148 @@
+package forward
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
+	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// nextAttempt admits another attempt after f, which may be nil. The admission is zero if there must be none. lacksRoom
+// says that the only reason is that the regions are full.
+func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *attemptError) (next admission, lacksRoom bool) {
+	if f == nil {
+		return admission{}, false
+	}
+	e := fw.nextEndpoint(x, f)
+	if e != nil && f.wasStuck() {
+		e = fw.awaitTurn(x, f, e)
+	}
+	if e == nil {
+		return admission{}, false
+	}
+	next = fw.admit(x, e, time.Now())
+	if next.endpoint != nil && f.otherAddress == nil {
+		fw.Metrics.Retries.Inc()
+	}
+	return next, next.endpoint == nil
+}
+
+// nextAfterFailure is nextAttempt after an attempt without a response. Such a request may also wait for its upstream
+// to start.
+func (fw *Forwarder) nextAfterFailure(x *exchange.Exchange, f *attemptError) (next admission, lacksRoom bool) {
+	next, lacksRoom = fw.nextAttempt(x, f)
+	if next.endpoint != nil || lacksRoom {
+		return next, lacksRoom
+	}
+	e := fw.awaitStart(x, f)
+	if e == nil {
+		return admission{}, false
+	}
+	next = fw.admit(x, e, time.Now())
+	return next, next.endpoint == nil
+}
+
+// nextEndpoint returns the endpoint for another attempt after f, or nil if there must be none.
+func (fw *Forwarder) nextEndpoint(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
+	switch {
+	case f.otherAddress != nil:
+		x.Attempt.Count--
+		return f.otherAddress
+	case isUnsent(x, f):
+		if e := fw.pickForUnsent(x, f); e != nil {
+			x.Attempt.Unsent++
+			return e
+		}
+	case f.outcome == failover.Stalled && hasLostLastGateway(x):
+		x.Attempt.Unsent++
+	case f.crowdedOut && x.Attempt.Unsent < maxUnsent: // a burst needs many connections if each carries few requests
+		x.Attempt.Unsent++
+	}
+	return fw.retry(x, f)
+}
+
+// maxUnsent is how many attempts of a request may fail without using up a retry. It bounds the work if thousands of
+// endpoints are down.
+const maxUnsent = 64
+
+// isUnsent reports whether the request has reached no endpoint in this attempt and may go on to the next one. That
+// uses up neither a retry nor the retry budget, because no endpoint has done any work.
+func isUnsent(x *exchange.Exchange, f *attemptError) bool {
+	unreached := f.retryReason == routetable.RetryConnectFailure &&
+		!f.overloaded &&
+		x.Target.Retries.On.Has(f.retryReason)
+	if !unreached && !f.dismissed {
+		return false
+	}
+	return x.Attempt.Upload == nil && x.Attempt.Unsent < maxUnsent && hasTimeFor(x, 0)
+}
+
+// hasTimeFor reports whether the deadline of the request is more than d away.
+func hasTimeFor(x *exchange.Exchange, d time.Duration) bool {
+	return x.Attempt.Timeout <= 0 || x.Attempt.Timeout-time.Since(x.Start) > d
+}
+
+// retry returns the endpoint for a retry after f, and waits for the backoff. It returns nil
+// if there must be no retry: attempts or retry budget are used up, the request must not be
+// repeated, its deadline is too close, or no endpoint is available.
+func (fw *Forwarder) retry(x *exchange.Exchange, f *attemptError) *endpoint.Endpoint {
+	u := x.Target.Upstream
+	retries := &x.Target.Retries
+	used := x.Attempt.Count - x.Attempt.Unsent
+	mayResendUnprocessed := f.unprocessed && used < retries.Attempts+maxUnprocessed
+	switch {
+	case mayResendUnprocessed && (x.Attempt.Upload == nil || x.Attempt.Upload.CanResend()):
+		// Allowed even if the request is not idempotent, since nothing was processed.
+	case f.retryReason == 0,
+		!x.HasRetryLeft(),
+		!retries.On.Has(f.retryReason),
+		f.sent && !repeatable(x).After(f.outcome, retries.NamesOn),
+		x.Attempt.Upload != nil:
+		return nil
+	}
+	pause := backoff(max(1, used))
+	if !hasTimeFor(x, pause) || (f.usesBudget() && !u.Shared.Budget.Retry(time.Now(), u.RetryBudget)) {
+		return nil
+	}
+	// This comes last, since it may use up the probe of an open breaker.
+	e, err := fw.pickForRetry(x, f)
+	switch {
+	case err != nil && (f.unprocessed || retries.SameEndpoint):
+		e = x.Attempt.Endpoint // it may accept the request a moment later
+	case err != nil:
+		return nil
+	}
+	time.Sleep(pause)
+	return e
+}
+
+// usesBudget reports whether a retry after f counts against the retry budget, which protects endpoints from repeated
+// work. The requests that wait at an endpoint when it is found to hang are exempt: they all need a retry at the same
+// moment, and no further requests follow them.
+func (f *attemptError) usesBudget() bool {
+	return (f.sent && f.outcome != failover.Stalled) || f.overloaded
+}
+
+// repeatable says whether the endpoint may get the request twice.
+func repeatable(x *exchange.Exchange) failover.Repeatable {
+	switch string(x.Method) {
+	case "GET", "HEAD", "OPTIONS", "CONNECT": // CONNECT is a TCP connection that has not carried any data yet
+		return failover.Safe
+	}
+	if x.IsIdempotent() {
+		return failover.Idempotent
+	}
+	return failover.Once
+}
+
+// maxUnprocessed is how many endpoints may refuse to process a request, besides its retries.
+const maxUnprocessed = 3
+
+// backoff returns how long to wait after attempt n: a random time up to 25 ms, doubled with each
+// attempt, up to 250 ms (full jitter).
+func backoff(n int) time.Duration {
+	return rand.N(min(25*time.Millisecond<<(n-1), 250*time.Millisecond))
+}

@@ -1,0 +1,34 @@
+package endpoint
+
+import (
+	"time"
+
+	"github.com/meshgw/meshgw/dataplane/upstream/dial"
+	"github.com/meshgw/meshgw/failover"
+)
+
+// StatusOutcome returns the outcome of an attempt with a response.
+func StatusOutcome(status int) failover.Kind {
+	switch status {
+	case 502, 503, 504:
+		return failover.Unavailable
+	}
+	return failover.OK
+}
+
+// ConnectOutcome returns the outcome of an attempt that got no connection.
+func ConnectOutcome(err error) failover.Kind {
+	if dial.IsLocalFailure(err) {
+		return failover.Canceled
+	}
+	return failover.ConnectFailed
+}
+
+// AdjustForPause returns the outcome to record for an attempt that began at begun. If the
+// process was paused meanwhile, a failure says nothing about the endpoint.
+func (n *Node) AdjustForPause(outcome failover.Kind, begun time.Time) failover.Kind {
+	if outcome.Failed() && n.Pauses.Since(begun) {
+		return failover.Canceled
+	}
+	return outcome
+}

@@ -1,0 +1,53 @@
+// Package healthreason writes and parses the reasons why an endpoint is out of service. Gossip carries the failure of a
+// health check only as text, and nodes of every release parse these texts. They are therefore a wire format, and must
+// not be reworded.
+package failover
+
+import (
+	"strconv"
+	"strings"
+)
+
+// UnexpectedAnswer is the failure of a health check whose response lacks the expected text.
+const UnexpectedAnswer = "the answer lacks the expected text"
+
+const statusPrefix = "status "
+
+// Status returns the failure of a health check whose response has the wrong status.
+func StatusReason(status int) string { return statusPrefix + strconv.Itoa(status) }
+
+// Source is the mechanism by which the nodes of a region have taken an endpoint out of service.
+type ReasonSource string
+
+// The sources.
+const (
+	ByCheck   ReasonSource = "health check fails at "
+	ByBreaker ReasonSource = "breaker open at "
+)
+
+// Reason is a failure that a node has reported for an endpoint.
+type Reason struct {
+	Source  ReasonSource // empty if the reason is not the verdict of a region
+	Node    string
+	Failure string
+}
+
+// String returns the text that Parse reads.
+func (r Reason) String() string { return string(r.Source) + r.Node + ": " + r.Failure }
+
+// Parse reads the text of a Reason. Any other text becomes the Failure of a Reason without a Source.
+func ParseReason(text string) Reason {
+	for _, source := range []ReasonSource{ByCheck, ByBreaker} {
+		if rest, ok := strings.CutPrefix(text, string(source)); ok {
+			node, failure, _ := strings.Cut(rest, ": ")
+			return Reason{Source: source, Node: node, Failure: failure}
+		}
+	}
+	return Reason{Failure: text}
+}
+
+// IsWrongAnswer reports whether the endpoint responds to its health check, but with the wrong status or text.
+func (r Reason) IsWrongAnswer() bool {
+	hasAnswered := strings.HasPrefix(r.Failure, statusPrefix) || strings.Contains(r.Failure, UnexpectedAnswer)
+	return r.Source == ByCheck && hasAnswered
+}

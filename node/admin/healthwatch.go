@@ -1,0 +1,56 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/loop"
+)
+
+// healthWatch signals when members, endpoints, the route table or the share of errors get better
+// or worse, so that the next diagnosis does not wait for its turn.
+type healthWatch struct {
+	changed chan struct{}
+
+	mu                      sync.Mutex // guards the rest
+	members, table, traffic string
+}
+
+func (h *healthWatch) observeMembers(m api.Mesh) {
+	var b strings.Builder
+	for _, member := range m.Members {
+		fmt.Fprintln(&b, member.Node.Name, member.Status, member.Node.State)
+	}
+	h.observe(&h.members, b.String())
+}
+
+func (h *healthWatch) observeTable(s api.Status) {
+	var b strings.Builder
+	routes := s.Routes
+	fmt.Fprintln(&b, s.Isolated, routes.Conflicts, len(routes.Pending), routes.Blamed != nil, len(s.Drift.Nodes))
+	for _, u := range s.Upstreams {
+		for _, e := range u.Endpoints {
+			if !e.Healthy {
+				fmt.Fprintln(&b, u.Name, e.URL, e.State)
+			}
+		}
+	}
+	h.observe(&h.table, b.String())
+}
+
+func (h *healthWatch) observeTraffic(t api.Traffic) {
+	const notable = .01 // share of requests that fail
+	h.observe(&h.traffic, fmt.Sprint(t.Total.Errors > notable*t.Total.RPS))
+}
+
+func (h *healthWatch) observe(last *string, now string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if *last == now {
+		return
+	}
+	*last = now
+	loop.Wake(h.changed)
+}

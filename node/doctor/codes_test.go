@@ -1,0 +1,148 @@
+package doctor_test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/node/doctor"
+)
+
+// inspectSources visits the syntax of the package, without its tests.
+func inspectSources(t *testing.T, visit func(at token.Position, n ast.Node)) {
+	t.Helper()
+	paths, err := filepath.Glob("*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := token.NewFileSet()
+	for _, path := range append(paths, "../api/doctor.go") {
+		if strings.HasSuffix(path, "_test.go") {
+			continue
+		}
+		file, err := parser.ParseFile(files, path, nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for n := range ast.Preorder(file) {
+			visit(files.Position(n.Pos()), n)
+		}
+	}
+}
+
+// findingLiterals returns the literals of api.Finding that n is, or that it lists without their type.
+func findingLiterals(n ast.Node) (all []*ast.CompositeLit) {
+	literal, ok := n.(*ast.CompositeLit)
+	if !ok || literal.Type == nil {
+		return nil
+	}
+	switch types.ExprString(literal.Type) {
+	case "api.Finding":
+		return []*ast.CompositeLit{literal}
+	case "[]api.Finding":
+		for _, element := range literal.Elts {
+			if inner, ok := element.(*ast.CompositeLit); ok {
+				all = append(all, inner)
+			}
+		}
+	}
+	return all
+}
+
+func codeOf(literal *ast.CompositeLit) ast.Expr {
+	for _, element := range literal.Elts {
+		if field, ok := element.(*ast.KeyValueExpr); ok && types.ExprString(field.Key) == "Code" {
+			return field.Value
+		}
+	}
+	return nil
+}
+
+// documentedCodes returns the codes in the manual's table.
+func documentedCodes(t *testing.T) (codes []string) {
+	t.Helper()
+	page, err := os.ReadFile("../docs/troubleshooting.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, table, _ := strings.Cut(string(page), "| Check | Codes |")
+	table, _, _ = strings.Cut(table, "\n\n")
+	for row := range strings.Lines(table) {
+		_, cell, _ := strings.Cut(row, " | ")
+		for _, match := range documentedCode.FindAllStringSubmatch(cell, -1) {
+			codes = append(codes, match[1])
+		}
+	}
+	return codes
+}
+
+var documentedCode = regexp.MustCompile("`([a-z0-9_]+)`")
+
+func TestEveryFindingHasADocumentedCode(t *testing.T) {
+	documented := documentedCodes(t)
+	check := func(at token.Position, code ast.Expr) {
+		if code == nil {
+			t.Errorf("%v: the finding has no code", at)
+		}
+		if text, ok := code.(*ast.BasicLit); ok && !slices.Contains(documented, strings.Trim(text.Value, `"`)) {
+			t.Errorf("%v: docs/troubleshooting.md lacks the code %s", at, text.Value)
+		}
+	}
+	inspectSources(t, func(at token.Position, n ast.Node) {
+		for _, literal := range findingLiterals(n) {
+			check(at, codeOf(literal))
+		}
+		if call, ok := n.(*ast.CallExpr); ok && strings.HasSuffix(types.ExprString(call.Fun), ".findings") {
+			check(at, call.Args[0])
+		}
+	})
+}
+
+func TestNoDocumentedCodeHasBeenRenamed(t *testing.T) {
+	texts := map[string]bool{}
+	inspectSources(t, func(_ token.Position, n ast.Node) {
+		if literal, ok := n.(*ast.BasicLit); ok {
+			texts[literal.Value] = true
+		}
+	})
+	for _, code := range documentedCodes(t) {
+		if !texts[strconv.Quote(code)] {
+			t.Errorf("no finding has the code %s", code)
+		}
+	}
+}
+
+func TestTheAdviceFollowsTheCodeAndNotTheReason(t *testing.T) {
+	for code, want := range map[string]string{
+		api.PendingOnTrial:     "meshgw routes trial show",
+		api.PendingNotDeleted:  "meshgw routes diff r.yaml --prune # on eu-2",
+		api.PendingFileInvalid: "meshgw routes validate r.yaml # on eu-2",
+	} {
+		r := well()
+		r.Answers[1].Routes.Pending = []api.Pending{{Kind: "file", Name: "r.yaml", Reason: `unknown key "trial "`, Code: code}}
+		if found := doctor.Diagnose(r).Checks[0].Findings; len(found) != 1 || found[0].Next != want {
+			t.Errorf("%s: got %+v, want the advice %q", code, found, want)
+		}
+	}
+}
+
+func TestErrorsThatAnOlderNodeRemembersMergeWithNewErrors(t *testing.T) {
+	const what = "90 requests failed with 500 on route shop, upstream shop: 100 % of the requests"
+	older := []doctor.Past{{Check: api.CheckErrors, What: what, Since: now.Add(-time.Hour), Last: now.Add(-time.Hour), Times: 1}}
+	r := well()
+	r.Answers[0].Errors = []doctor.Failure{{Route: "shop", Upstream: "shop", Error: "500", Count: 20, Last: now, RequestID: "1"}}
+	past := doctor.Remember(older, doctor.Diagnose(r))
+	if len(past) != 1 || past[0].Times != 2 || past[0].What != what {
+		t.Errorf("got %+v, want the larger outage, twice", past)
+	}
+}

@@ -1,0 +1,48 @@
+package doctor_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/node/doctor"
+)
+
+// allFindings returns the findings of a survey, one on each line.
+func allFindings(r doctor.Survey) string {
+	var text strings.Builder
+	for _, check := range doctor.Diagnose(r).Checks {
+		for _, f := range check.Findings {
+			text.WriteString(f.What + "\n")
+		}
+	}
+	return text.String()
+}
+
+func TestAFrozenDiskIsFound(t *testing.T) {
+	r := well()
+	r.Answers[0].Unfinished.Frozen = &doctor.FrozenDisk{Dir: "/var/lib/meshgw", Since: r.Now.Add(-time.Minute)}
+	if found := allFindings(r); !strings.Contains(found, "the disk of eu-1 is frozen") {
+		t.Errorf("got the findings %q", found)
+	}
+}
+
+func TestChecksThatTimedOutOnABusyMachineBlameNoFirewall(t *testing.T) {
+	for _, host := range []string{"127.0.0.1", "10.0.0.9"} {
+		r := well()
+		for i := range 2 {
+			r.Answers[i].Strays = []doctor.Stray{{Name: "us-1", Address: host + ":7946", From: host}}
+		}
+		if found := allFindings(r); found != "" {
+			t.Errorf("for %s, got the findings %q", host, found)
+		}
+	}
+}
+
+func TestAKeptDrainIsNotTakenForAForgottenOne(t *testing.T) {
+	r := well()
+	r.Answers[0].Unfinished = doctor.Unfinished{DrainedSince: r.Now.Add(-time.Hour), DrainKept: true}
+	if found := allFindings(r); found != "" {
+		t.Errorf("got the findings %q", found)
+	}
+}

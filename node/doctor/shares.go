@@ -1,0 +1,197 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/meshgw/meshgw/internal/telemetry/trend"
+)
+
+// routeShares has the recent requests of one route on all nodes.
+type routeShares struct {
+	trend.Route
+	nodes    map[trend.Kind][]string // the nodes that have had such requests
+	failures []Failure               // the records of all nodes, by the clock of the node that collects
+	harm     trend.Harm              // its Effect is nil unless the route's trouble began with a change
+
+	failedIn map[string]uint64      // the failed requests by the region in which they have failed
+	byRegion map[string]trend.Tally // the last minute, by the region of the node
+}
+
+// collectShares adds up the requests of all nodes. The routes are ordered by name.
+func (r Survey) collectShares() []*routeShares {
+	routes := map[string]*routeShares{}
+	for _, a := range r.Answers {
+		trends := a.trends()
+		for i := range trends {
+			t := &trends[i]
+			if routes[t.Name] == nil {
+				routes[t.Name] = &routeShares{
+					nodes:    map[trend.Kind][]string{},
+					failedIn: map[string]uint64{},
+					byRegion: map[string]trend.Tally{},
+				}
+			}
+			routes[t.Name].add(a.Node, a.Region, t)
+		}
+	}
+	for _, a := range r.Answers {
+		for _, f := range a.Errors {
+			if route := routes[f.Route]; route != nil && !f.OnTrial {
+				route.failures = append(route.failures, r.byOwnClock(a, f))
+			}
+		}
+	}
+	all := slices.SortedFunc(maps.Values(routes), func(a, b *routeShares) int { return cmp.Compare(a.Name, b.Name) })
+	for _, route := range all {
+		route.harm, _ = route.Harm()
+	}
+	dropLateBlames(all)
+	dropSharedBlames(all)
+	return all
+}
+
+// dropSharedBlames clears the blame of a change if routes that it has not touched have the same trouble.
+func dropSharedBlames(routes []*routeShares) {
+	trends := make([]trend.Route, len(routes))
+	for i, route := range routes {
+		trends[i] = route.Route
+	}
+	for _, route := range routes {
+		if route.harm.Effect != nil && route.SharesTrouble(route.harm, trends) {
+			route.harm = trend.Harm{}
+		}
+	}
+}
+
+// dropLateBlames clears the blame of each change whose routes still worked just after it, or just after a later change.
+func dropLateBlames(routes []*routeShares) {
+	harms := map[string][]trend.Harm{} // by version
+	for _, route := range routes {
+		for _, e := range route.changesSinceFailing() {
+			harms[e.Version] = append(harms[e.Version], trend.Harm{Effect: &e, Share: route.harm.Share})
+		}
+	}
+	isLate := map[string]bool{}
+	for version, all := range harms {
+		isLate[version] = trend.FailedLater(all)
+	}
+	for _, route := range routes {
+		if slices.ContainsFunc(route.changesSinceFailing(), func(e trend.Effect) bool { return isLate[e.Version] }) {
+			route.harm = trend.Harm{}
+		}
+	}
+}
+
+// changesSinceFailing returns the change that is blamed for the route's failures, and the later changes of the route.
+func (s *routeShares) changesSinceFailing() []trend.Effect {
+	if !s.isBlamed(trend.Failed) {
+		return nil
+	}
+	blamed := slices.IndexFunc(s.Changes, func(e trend.Effect) bool { return e.Version == s.harm.Version })
+	return s.Changes[:blamed+1]
+}
+
+func (s *routeShares) add(node, region string, t *trend.Route) {
+	s.Merge(t)
+	if window, _ := t.Failing(); window.Share(trend.Failed) >= trend.MinShare {
+		s.failedIn[cmp.Or(t.Outage.Region, region)] += window[trend.Failed]
+	}
+	minute := s.byRegion[region]
+	minute.Add(t.Minute)
+	s.byRegion[region] = minute
+	for kind, n := range t.Period {
+		if n > 0 {
+			s.nodes[trend.Kind(kind)] = append(s.nodes[trend.Kind(kind)], node)
+		}
+	}
+}
+
+// isBlamed reports whether a finding about a change explains the route's requests of a kind.
+func (s *routeShares) isBlamed(kind trend.Kind) bool {
+	return s.harm.Effect != nil && s.harm.Kind == kind
+}
+
+// byOwnClock converts the time of a node's failure to the clock of r.Node.
+func (r Survey) byOwnClock(a NodeReport, f Failure) Failure {
+	f.Last = r.Now.Add(-max(0, a.Clock.Sub(f.Last)))
+	return f
+}
+
+// trends returns the shares that a node reports. For a node of an older release, it estimates the shares of failed
+// requests from the node's rates and its records of errors.
+func (a NodeReport) trends() []trend.Route {
+	if a.Trends != nil {
+		return a.Trends
+	}
+	routes := map[string]trend.Route{}
+	for _, f := range a.Errors {
+		if !f.OnTrial {
+			route := routes[f.Route]
+			route.TCP = f.TCP
+			route.Period.Add(trend.Tally{trend.All: uint64(f.Count), trend.Failed: uint64(f.Count)})
+			routes[f.Route] = route
+		}
+	}
+	for _, t := range a.Traffic {
+		route := routes[t.Route]
+		latest := windowSeconds * t.Rate
+		earlier := t.UsualRate * min(t.Age, Recent).Seconds()
+		route.Period[trend.All] = max(route.Period[trend.All], uint64(earlier+latest))
+		route.Minute = trend.Tally{
+			trend.All:    uint64(latest),
+			trend.Failed: min(uint64(latest*t.Errors), route.Period[trend.Failed]),
+		}
+		routes[t.Route] = route
+	}
+	var all []trend.Route
+	for name, route := range routes {
+		route.Name = name
+		all = append(all, route)
+	}
+	return all
+}
+
+// maxRouteNotes is the number of notes of one kind about routes. A large mesh always has many routes with a few errors.
+const maxRouteNotes = 3
+
+// onRoutes names routes at the end of a text. It is empty for requests that match no route.
+func onRoutes(names []string) string {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
+	if len(names) == 0 {
+		return ""
+	}
+	return " on " + verb(len(names), "route ", "routes ") + joinSome(names)
+}
+
+// nodesOf returns the nodes at which the routes have had requests of a kind.
+func nodesOf(routes []*routeShares, kind trend.Kind) (nodes []string) {
+	for _, route := range routes {
+		nodes = append(nodes, route.nodes[kind]...)
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
+func namesOf(routes []*routeShares) (names []string) {
+	for _, route := range routes {
+		names = append(names, route.Name)
+	}
+	return names
+}
+
+func percent(share float64) string {
+	switch {
+	case share > 0 && share < 0.001:
+		return fmt.Sprintf("%.3f %%", 100*share)
+	case share > 0 && share < 0.1:
+		return fmt.Sprintf("%.1f %%", 100*share)
+	}
+	return fmt.Sprintf("%.0f %%", 100*share)
+}
+
+// listedFor is how far back the lists of requests go to which findings refer.
+const listedFor = 10 * time.Minute

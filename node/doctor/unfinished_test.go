@@ -1,0 +1,219 @@
+package doctor_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/node/doctor"
+)
+
+func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
+	ago := func(d time.Duration) time.Time { return now.Add(-d) }
+	for name, test := range map[string]struct {
+		harm        func(r *doctor.Survey)
+		check, want string // none: nothing is found
+		next        string
+	}{
+		"drained for a quarter of an hour": {
+			func(r *doctor.Survey) {
+				r.Answers[1].Unfinished = doctor.Unfinished{DrainedSince: ago(15 * time.Minute), DrainedBy: "ann"}
+			},
+			"members", "eu-2 has been drained by ann for 15m0s", "meshgw undrain eu-2",
+		},
+		"drained a moment ago": {func(r *doctor.Survey) { r.Answers[1].Unfinished.DrainedSince = ago(time.Minute) }, "", "", ""},
+		"a certificate that could not be read": {
+			func(r *doctor.Survey) { r.Answers[2].Unfinished.Unread = []string{"tls.pem: no certificate in it"} },
+			"certificates", "us-1 could not reload a file and keeps using its previous content: tls.pem: no certificate in it", "meshgw reload # on us-1, after you have corrected it",
+		},
+		"a broken keyring that an older node reports twice": {
+			func(r *doctor.Survey) {
+				r.Answers[2].Unfinished.Unread = []string{"the old keys stay in use: read keyring ring.json: line 1: no key"}
+				r.Answers[2].Unfinished.BadSettings = []string{"--keyring: keyring ring.json: line 1: no key"}
+			},
+			"members", "us-1 would fail to restart with its current settings: --keyring: keyring ring.json: line 1: no key", "meshgw reload # on us-1, after you have corrected them",
+		},
+		"settings that wait for a restart": {
+			func(r *doctor.Survey) { r.Answers[2].Unfinished.RestartFor = []string{"listen.http", "node.zone"} },
+			"members", "us-1 needs a restart to use its new settings: listen.http, node.zone", "systemctl restart meshgw # on us-1",
+		},
+		"the same for a node without systemd": {
+			func(r *doctor.Survey) {
+				r.Answers[2].Unfinished.RestartFor, r.Answers[2].Unfinished.Restart = []string{"listen.http"}, "kill 77"
+			},
+			"members", "us-1 needs a restart to use its new settings: listen.http", "kill 77 # on us-1, then start it again as before",
+		},
+		"settings with a mistake": {
+			func(r *doctor.Survey) {
+				r.Answers[2].Unfinished.BadSettings = []string{"meshgw.yaml:2:1: unknown key x"}
+			},
+			"members", "us-1 would fail to restart with its current settings: meshgw.yaml:2:1: unknown key x", "meshgw reload # on us-1, after you have corrected them",
+		},
+		"a rotation that waits for a dead node": {
+			func(r *doctor.Survey) {
+				for i := range r.Answers {
+					r.Answers[i].Unfinished.ManyKeys = ago(time.Minute)
+				}
+				member(*r, "eu-1", "us-1").Status = api.MemberFailed
+				r.Answers = r.Answers[:2]
+			},
+			"certificates", "waits for us-1", "meshgw keys rotate",
+		},
+		"a rotation of yesterday": {
+			func(r *doctor.Survey) { r.Answers[0].Unfinished.ManyKeys = ago(20 * time.Hour) },
+			"certificates", "is not finished", "meshgw keys rotate",
+		},
+		"a rotation under way": {func(r *doctor.Survey) { r.Answers[0].Unfinished.ManyKeys = ago(time.Minute) }, "", "", ""},
+		"files whose gossip key is missing": {
+			func(r *doctor.Survey) { r.Answers[2].Unfinished.Locked = []string{"/d/a.locked", "/d/b.locked"} },
+			"load", "us-1 cannot decrypt /d/a.locked and other files",
+			"meshgw reload # on us-1, after you add the old key to the end of the keyring file",
+		},
+		"a retired gossip key": {
+			func(r *doctor.Survey) { r.Answers[2].Unfinished.KeyRetired = ago(time.Minute) },
+			"members", "other nodes have retired the gossip key of us-1",
+			"meshgw reload # on us-1, after you copy the keyring file from a node with the new key",
+		},
+		"a damaged file": {
+			func(r *doctor.Survey) { r.Answers[2].Unfinished.Damaged = []string{"/d/a.damaged"} },
+			"load", "has set it aside as /d/a.damaged", "rm /d/a.damaged # on us-1, if no entry is missing",
+		},
+		"a full disk": {
+			func(r *doctor.Survey) {
+				r.Answers[2].Unfinished.Unsaved = &doctor.Unsaved{Dir: "/var/lib/meshgw", Reason: "no space left on device"}
+			},
+			"load", "us-1 serves the newest routes, but cannot save them: no space left on device", "df -h /var/lib/meshgw # on us-1",
+		},
+		"a full disk with the newest routes": {
+			func(r *doctor.Survey) {
+				r.Answers[2].Unfinished.Unsaved = &doctor.Unsaved{Dir: "/var/lib/meshgw", Reason: "no space left on device", ButRoutes: true}
+			},
+			"load", "us-1 cannot save rate limit counts, bans or other files: no space left on device", "df -h /var/lib/meshgw # on us-1",
+		},
+		"a seed where nobody is": {
+			func(r *doctor.Survey) {
+				r.Answers[0].Unfinished.SeedsLost = []doctor.SeedLost{{Seed: "ap-1.example.com", Reason: "no such host"}}
+			},
+			"members", "the seed address ap-1.example.com has never been reached by eu-1: no such host", "meshgw status",
+		},
+		"a node that no seed has sent routes to": {
+			func(r *doctor.Survey) {
+				r.Answers[0].Unfinished = doctor.Unfinished{
+					AwaitsRoutes: "could not get the routes of the mesh: ap-1:7946: no such host", SeedsLost: []doctor.SeedLost{{Seed: "ap-1", Reason: "no such host"}},
+				}
+			},
+			"members", "eu-1 has no routes yet and answers all requests with 503: could not get the routes of the mesh: ap-1:7946: no such host", "meshgw agent --help # start the node again, with --join and the address of a running node",
+		},
+		"a node with another gossip key": {
+			func(r *doctor.Survey) {
+				m := member(*r, "eu-1", "us-1")
+				m.Host, m.Status = "10.0.0.3", api.MemberFailed
+				r.Answers = r.Answers[:1]
+				r.Answers[0].Unfinished.Strangers = []doctor.KeyStranger{{IP: "10.0.0.3", Since: ago(time.Minute)}}
+			},
+			"members", "us-1 at 10.0.0.3 and eu-1 reject each other, because they have no gossip key in common", "meshgw keys list",
+		},
+		"a node that missed a rotation, to which all others are strangers": {
+			func(r *doctor.Survey) {
+				r.Answers = r.Answers[:1]
+				r.Answers[0].Members, r.Answers[0].Unfinished.Strangers = nil, []doctor.KeyStranger{{IP: "10.0.0.2", Since: ago(time.Minute)}, {IP: "10.0.0.3", Since: ago(time.Minute)}}
+			},
+			"members", "10.0.0.2, 10.0.0.3 and eu-1 reject each other, because they have no gossip key in common: if the node belongs to another mesh, correct its seeds, and do not give it this mesh's key. If it is a member that has missed a key rotation, copy the keyring file of the mesh to it, and run meshgw reload there", "meshgw keys list",
+		},
+		"a node that has got the key again": {
+			func(r *doctor.Survey) {
+				member(*r, "eu-1", "us-1").Host = "10.0.0.3"
+				r.Answers[0].Unfinished.Strangers = []doctor.KeyStranger{{IP: "10.0.0.3", Since: ago(time.Minute)}}
+			},
+			"", "", "",
+		},
+		"a node without a certificate": {
+			func(r *doctor.Survey) {
+				r.Answers[0].Unfinished.Strangers = []doctor.KeyStranger{{IP: "10.0.0.3", Since: ago(time.Minute), Certificate: true}}
+			},
+			"members", "10.0.0.3 and eu-1 reject each other, because only one side has a mesh certificate, their CAs differ, a certificate has expired, or a clock is wrong", "meshgw cert node --help",
+		},
+		"a region without a link": {
+			func(r *doctor.Survey) {
+				r.Answers[0].Unfinished.ClosedWays = []doctor.ClosedRegion{{Region: "us", Reason: "its nodes have no mesh certificates"}}
+			},
+			"upstreams", "region us cannot take over for eu: its nodes have no mesh certificates", "meshgw cert node --help",
+		},
+		"a service that hangs": {
+			func(r *doctor.Survey) {
+				for i := range 2 {
+					r.Answers[i].Unfinished.Unanswered = []doctor.NoAnswer{{Upstream: "orders", Region: "eu", URL: "http://10.0.1.1", Clients: 5, Since: ago(time.Minute), InUse: true}}
+				}
+			},
+			"upstreams", "orders in eu: http://10.0.1.1 accepts requests, but does not respond: 10 clients disconnected", "meshgw status --upstream orders",
+		},
+	} {
+		r := well()
+		test.harm(&r)
+		d := doctor.Diagnose(r)
+		i := slices.IndexFunc(d.Checks, func(c api.Check) bool { return c.Name == test.check })
+		if i < 0 {
+			if !d.OK {
+				t.Errorf("%s: %+v", name, d.Checks)
+			}
+			continue
+		}
+		if !slices.ContainsFunc(d.Checks[i].Findings, func(f api.Finding) bool { return strings.Contains(f.What, test.want) && f.Next == test.next }) {
+			t.Errorf("%s: %+v", name, d.Checks[i].Findings)
+		}
+	}
+}
+
+func TestANodeThatMissedARotationIsNotCalledDead(t *testing.T) {
+	r := well()
+	r.Answers = r.Answers[:2]
+	for i := range r.Answers {
+		lost := member(r, r.Answers[i].Node, "us-1")
+		lost.Host, lost.Status = "10.0.0.3", api.MemberFailed
+		r.Answers[i].Unfinished.Strangers = []doctor.KeyStranger{{IP: "10.0.0.3", Since: now.Add(-time.Minute)}}
+	}
+	found := doctor.Diagnose(r).Checks[2].Findings
+	if len(found) != 1 || !strings.HasPrefix(found[0].What, "us-1 at 10.0.0.3 and eu-1, eu-2 reject each other") {
+		t.Errorf("got %+v", found)
+	}
+}
+
+func TestAKeyMismatchBetweenTwoOtherNodesIsFoundOnce(t *testing.T) {
+	r := well() // eu-1 has the keys of both
+	for node, other := range map[string]string{"eu-2": "us-1", "us-1": "eu-2"} {
+		ip := map[string]string{"eu-2": "10.0.0.2", "us-1": "10.0.0.3"}[other]
+		member(r, "eu-1", other).Host = ip
+		*member(r, node, other) = doctor.Member{Name: other, Region: other[:2], Host: ip, Status: api.MemberAlive, Heard: 1}
+		i := slices.IndexFunc(r.Answers, func(a doctor.NodeReport) bool { return a.Node == node })
+		r.Answers[i].Unfinished.Strangers = []doctor.KeyStranger{{IP: ip, Since: now.Add(-time.Minute)}}
+	}
+	var found []string
+	for _, f := range doctor.Diagnose(r).Checks[2].Findings {
+		if strings.Contains(f.What, "reject each other") {
+			found = append(found, f.What)
+		}
+	}
+	if len(found) != 1 || !strings.HasPrefix(found[0], "us-1 at 10.0.0.3 and eu-2 reject each other, because they have no gossip key in common") {
+		t.Errorf("got %q", found)
+	}
+}
+
+func TestAfterARestartTheDoctorSaysSinceWhenItKnows(t *testing.T) {
+	r := well()
+	for i := range r.Answers {
+		r.Answers[i].Started = r.Answers[i].Clock.Add(-24 * time.Hour)
+	}
+	if got := doctor.Diagnose(r).Checks[4].Summary; got != "no request failed in the last 5 minutes" {
+		t.Errorf("got %q", got)
+	}
+	r.Answers[1].Started = r.Answers[1].Clock.Add(-90 * time.Second)
+	if got := doctor.Diagnose(r).Checks[4].Summary; got != "no request failed since 11:58 UTC, when eu-2 was started" {
+		t.Errorf("got %q", got)
+	}
+	r.Answers[0].Errors = []doctor.Failure{{Error: "500", Count: 5, Last: r.Answers[0].Clock.Add(2 * time.Second), RequestID: "id"}}
+	if got := doctor.Diagnose(r).Checks[4].Findings[0].What; !strings.HasSuffix(got, "the last one 0s ago") {
+		t.Errorf("got %q", got)
+	}
+}

@@ -1,0 +1,164 @@
+// Package books connects the ledger of monthly quotas to requests, the other nodes, the disk and the clock.
+//
+// Read books.go first. tally.go collects the counts of requests, and loop.go seals them once a second. exchange.go
+// replicates the ledger, and disk.go saves it. report.go reads it, and extra.go has the extra amounts of keys.
+package books
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
+	"github.com/meshgw/meshgw/quota/ledger"
+)
+
+// MaxKeys is how many counts the ledger keeps, in all months together.
+const MaxKeys = 600_000
+
+// Books is a node's replica of the ledger. It implements gossip.State and quota.Ledger, and is safe for concurrent use.
+type Books struct {
+	wallTime func() time.Time
+	began    time.Time
+	log      zerolog.Logger
+	tally    tally
+	extras   extras
+	disk     disk
+
+	isActive      atomic.Bool // this process may count, so it sends heartbeats
+	awaitsOpening atomic.Bool // a copy of the ledger's value
+
+	resetsMu sync.RWMutex // guards resets; a writer also holds mu
+	resets   map[quota.Key]int64
+
+	mu        sync.Mutex // guards the rest, except for Ledger.SettledSum
+	ledger    *ledger.Ledger
+	isStopped bool // the ledger no longer changes, so the disk has all of it
+}
+
+// New returns an empty replica. wallTime is the node's clock.
+func New(wallTime func() time.Time) *Books {
+	b := &Books{wallTime: wallTime, began: time.Now(), log: zerolog.Nop(), resets: map[quota.Key]int64{}}
+	b.ledger = ledger.New(ledger.Process{ID: newProcessID(), StartedAt: wallTime().UnixMilli()}, MaxKeys)
+	b.ledger.Expire(wallTime())
+	b.initDisk()
+	b.extras.update(b.ledger)
+	return b
+}
+
+func newProcessID() ledger.ProcessID {
+	var random [8]byte
+	_, _ = rand.Read(random[:]) // never fails, see crypto/rand
+	return ledger.ProcessID(binary.LittleEndian.Uint64(random[:]) | 1)
+}
+
+// Identify says of which node this is a process. It must be called before Activate.
+func (b *Books) Identify(node quota.NodeID, incarnation uint32, name string) {
+	b.change(func(ledger.Now) { b.ledger.Identify(uint64(node), incarnation, name) })
+}
+
+// Activate announces that this process may count requests. From then on, reports at other nodes are incomplete without
+// its heartbeats. A mesh without monthly quotas never calls it, so its ledger causes no traffic and no writes.
+func (b *Books) Activate() {
+	if !b.isActive.Swap(true) {
+		b.change(b.ledger.Beat)
+	}
+}
+
+// IsActive reports whether Activate has been called.
+func (b *Books) IsActive() bool { return b.isActive.Load() }
+
+func (b *Books) now() ledger.Now { return ledger.Now{Elapsed: time.Since(b.began), Wall: b.wallTime()} }
+
+// change calls edit with the lock, unless the process has stopped. It then updates what requests read without the lock.
+func (b *Books) change(edit func(ledger.Now)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.isStopped {
+		return
+	}
+	edit(b.now())
+	b.awaitsOpening.Store(b.ledger.AwaitsOpening())
+	b.extras.update(b.ledger)
+}
+
+// seal turns the counts of requests into batches. The caller holds mu.
+func (b *Books) seal(now ledger.Now) {
+	byMonth := map[billing.Month][]ledger.Entry{}
+	b.tally.drain(func(k quota.Key, c count) {
+		month := MonthOf(k, now.Wall)
+		e := ledger.Entry{Slot: b.SlotOf(k), Limit: c.limit.RecordID(), ByTenant: c.limit.ByTenant, Amount: c.amount}
+		byMonth[month] = append(byMonth[month], e)
+	})
+	for month, entries := range byMonth {
+		b.ledger.Seal(now, month, entries)
+	}
+}
+
+// MonthOf returns the month of a monthly quota's key, given a time within half a year of that month.
+func MonthOf(k quota.Key, near time.Time) billing.Month {
+	r := quota.Record{Key: k, At: near}
+	return billing.MonthAt(r.MonthStart())
+}
+
+// SlotOf returns the slot in which a key is counted since its last reset.
+func (b *Books) SlotOf(k quota.Key) ledger.Slot {
+	b.resetsMu.RLock()
+	defer b.resetsMu.RUnlock()
+	return ledger.Slot{Key: uint64(k), Reset: b.resets[k]}
+}
+
+// NoteReset starts a new count for a key. id orders the resets of the key.
+func (b *Books) NoteReset(k quota.Key, id int64) {
+	b.change(func(now ledger.Now) {
+		if id <= b.resets[k] {
+			return
+		}
+		b.seal(now) // the earlier requests belong to the earlier count
+		b.resetsMu.Lock()
+		defer b.resetsMu.Unlock()
+		b.resets[k] = id
+	})
+}
+
+// ForgetReset frees the memory of a reset whose month has expired.
+func (b *Books) ForgetReset(k quota.Key) {
+	b.change(func(ledger.Now) {
+		b.resetsMu.Lock()
+		defer b.resetsMu.Unlock()
+		delete(b.resets, k)
+	})
+}
+
+// Used implements quota.Ledger. It leaves out the requests of the last two or three seconds.
+func (b *Books) Used(k quota.Key) (used int64, ok bool) {
+	used, ok = b.ledger.SettledSum(b.SlotOf(k))
+	return max(0, used), ok
+}
+
+// NeedsRecords implements quota.Ledger. It is true from RequireOpening until Open, at any node.
+func (b *Books) NeedsRecords() bool { return b.awaitsOpening.Load() }
+
+// RequireOpening declares that the mesh has use that is not in the ledger.
+func (b *Books) RequireOpening() {
+	b.change(func(ledger.Now) { b.ledger.RequireOpening() })
+}
+
+// Batched is ledger.Ledger.Batched, and includes this node's latest requests.
+func (b *Books) Batched() (batched map[ledger.Slot]int64) {
+	b.change(func(now ledger.Now) {
+		b.seal(now)
+		batched = b.ledger.Batched()
+	})
+	return batched
+}
+
+// Open is ledger.Ledger.Open.
+func (b *Books) Open(totals map[billing.Month][]ledger.Entry, batched map[ledger.Slot]int64) {
+	b.change(func(ledger.Now) { b.ledger.Open(totals, batched) })
+}

@@ -1,0 +1,192 @@
+package books
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
+	"github.com/meshgw/meshgw/quota/ledger"
+)
+
+// maxNamed is how many nodes a warning names.
+const maxNamed = 10
+
+// UsedNow returns the use of a key since its last reset, including this node's latest requests.
+func (b *Books) UsedNow(k quota.Key) int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	sealed, _ := b.ledger.Sum(b.SlotOf(k))
+	return max(0, sealed+b.tally.of(k))
+}
+
+// Counts returns the count of each key of a month, without the counts that resets have replaced.
+func (b *Books) Counts(month billing.Month) map[quota.Key]billing.Count {
+	return b.CountsBefore(month, 0)
+}
+
+// CountsBefore is like Counts, but leaves out the requests of which this node has learned within minAge.
+func (b *Books) CountsBefore(month billing.Month, minAge time.Duration) map[quota.Key]billing.Count {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	recent := b.ledger.Recent(b.now(), minAge)
+	counts := map[quota.Key]billing.Count{}
+	for e := range b.ledger.Sums(month) {
+		e.Amount -= max(0, recent[e.Slot])
+		if k := quota.Key(e.Key); e.Reset == b.resets[k] && e.Amount > 0 {
+			counts[k] = billing.Count{Limit: e.Limit, Used: e.Amount, WasReset: e.Reset != 0}
+		}
+	}
+	return counts
+}
+
+// Months returns the months that have had counts, in order.
+func (b *Books) Months() []billing.Month {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.ledger.Months()
+}
+
+// Size returns the number of counts, and when counts were last dropped for lack of room.
+func (b *Books) Size() (keys int, trimmedAt time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.ledger.Keys(), b.ledger.TrimmedAt()
+}
+
+// Gaps returns the reasons why the counts of a month may lack requests.
+func (b *Books) Gaps(month billing.Month, peers []Peer) (reasons []string) {
+	if name := b.damagedFile(); name != "" {
+		reasons = append(
+			reasons,
+			"this node has set the damaged file "+name+" aside, and no other node has sent its counts",
+		)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if names := b.missing(month, peers); len(names) > 0 {
+		reasons = append(reasons, "this node may lack counts of "+listNodes(names)+
+			". If a node will not return, run 'meshgw remove NAME'")
+	}
+	if names := Older(peers); b.IsActive() && len(names) > 0 {
+		reasons = append(
+			reasons,
+			"the counts are estimates while these nodes run meshgw 0.8.0 or older: "+listNodes(names),
+		)
+	} else if b.ledger.AwaitsOpening() {
+		reasons = append(reasons, "the counts are estimates until the upgrade has been confirmed by all nodes")
+	}
+	if b.ledger.HasLostTenants(month) {
+		reasons = append(reasons, DroppedCounts)
+	}
+	return reasons
+}
+
+// DroppedCounts is the reason for a gap that lack of room has caused.
+const DroppedCounts = "the mesh has dropped counts of this month, because it had no room for all of them"
+
+// missing describes the nodes whose counts of a month may be missing. The caller holds mu.
+func (b *Books) missing(month billing.Month, peers []Peer) (nodes []string) {
+	now := b.now()
+	for _, p := range b.ledger.Expected(now) {
+		hasFailed := slices.ContainsFunc(
+			peers,
+			func(peer Peer) bool { return uint64(peer.ID) == p.Node && !peer.IsAlive },
+		)
+		if (p.IsLate() || hasFailed) && p.MayAffect(month) {
+			nodes = append(nodes, fmt.Sprintf("%s (since %s)", p.Name, p.BeatAt.Format(time.RFC3339)))
+		}
+	}
+	if !b.IsActive() || month < billing.MonthAt(now.Wall) {
+		return nodes
+	}
+	for _, peer := range peers { // a node can be cut off before its first heartbeat has arrived
+		isOfPeer := func(p ledger.Process) bool { return p.Name == peer.Name }
+		if !peer.IsAlive && !peer.IsOlder && !slices.ContainsFunc(b.ledger.Processes(), isOfPeer) {
+			nodes = append(nodes, peer.Name)
+		}
+	}
+	return nodes
+}
+
+func listNodes(names []string) string {
+	if len(names) <= maxNamed {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+}
+
+// Older returns the names of the peers whose release has no ledger.
+func Older(peers []Peer) (names []string) {
+	for _, p := range peers {
+		if p.IsOlder {
+			names = append(names, p.Name)
+		}
+	}
+	return names
+}
+
+// Run identifies a process as the records of the limiter do.
+type Run struct {
+	Node        quota.NodeID
+	Incarnation uint32
+}
+
+// KnownProcesses returns the set of the processes that count in the ledger, or have done so.
+func (b *Books) KnownProcesses() map[Run]bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	known := map[Run]bool{}
+	for _, p := range b.ledger.Processes() {
+		known[Run{Node: quota.NodeID(p.Node), Incarnation: p.Incarnation}] = true
+	}
+	return known
+}
+
+// HasHeardAll reports whether this node has all counts that are older than maxAge, of the live peers and of every other
+// process that has not ended.
+func (b *Books) HasHeardAll(maxAge time.Duration, peers []Peer) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	isHeard := map[quota.NodeID]bool{}
+	for _, p := range b.ledger.Expected(b.now()) {
+		if p.Age > maxAge {
+			return false
+		}
+		isHeard[quota.NodeID(p.Node)] = true
+	}
+	return !slices.ContainsFunc(peers, func(p Peer) bool { return p.IsAlive && !isHeard[p.ID] })
+}
+
+// LostNodes returns the names of the nodes whose counts are late, and that are not among the live peers. A name can be
+// listed although another node now has it.
+func (b *Books) LostNodes(peers []Peer) (names []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, p := range b.ledger.Expected(b.now()) {
+		if p.IsLate() && !isAlive(p.Process, peers) {
+			names = append(names, p.Name)
+		}
+	}
+	return slices.Compact(names)
+}
+
+func isAlive(p ledger.Process, peers []Peer) bool {
+	return slices.ContainsFunc(peers, func(peer Peer) bool {
+		return peer.IsAlive && (uint64(peer.ID) == p.Node || (peer.ID == 0 && peer.Name == p.Name))
+	})
+}
+
+// EndNode declares that no further counts of a node are expected, unless the node is among the live peers. That ends
+// the warnings about it at all nodes.
+func (b *Books) EndNode(name string, peers []Peer) {
+	b.change(func(now ledger.Now) {
+		for _, expected := range b.ledger.Expected(now) {
+			if expected.Name == name && !isAlive(expected.Process, peers) {
+				b.ledger.End(expected.ID)
+			}
+		}
+	})
+}

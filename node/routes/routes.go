@@ -1,0 +1,334 @@
+package routes
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/sched"
+	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/replica"
+)
+
+// Routes is the replicated route table of this node and its copy on disk. An edit made here is
+// saved before it is acknowledged. Changes from other nodes are saved a moment later. It has many
+// methods, because edits, trials, the file and the copy on disk must not overtake each other: one
+// lock orders them.
+type Routes struct {
+	cfg   Config
+	store Store
+	dir   *datadir.Dir
+	log   zerolog.Logger
+	file  *routeFile
+
+	hooks     Hooks
+	started   bool // by Start, before the table can change
+	probation *probation
+
+	saveError atomic.Pointer[string] // why the table in service is not on disk; nil if it is
+
+	saveMu sync.Mutex        // held while a snapshot is made and saved, so that no older one replaces a newer
+	saved  savedEdit         // the last edit, until the next call of save; guarded by saveMu
+	onDisk api.RoutesVersion // the table that was last saved; guarded by saveMu
+
+	serveMu sync.Mutex      // held while a table is put into service
+	checked map[string]bool // files for warnIfExposed; guarded by serveMu
+	active  atomic.Pointer[served]
+
+	versionTimes   sync.Map          // when this node began to serve each version: uint64 to time.Time
+	knownConflicts map[conflict]bool // used by Run only
+	toldAside      *asideTable       // used by Open and Run only
+	conflictCount  atomic.Uint64
+}
+
+// Config holds the settings of Routes.
+type Config struct {
+	Node        string   // name of this node
+	File        string   // route file; empty for none
+	Upstream    []string // URLs of a service that gets all requests, instead of a route file
+	Alone       bool     // there is no mesh to ask for its table
+	Now         func() time.Time
+	Unsupported func(*routetable.Rule) []string // settings of a rule that the data plane does not support
+	// Lacks takes the place of Hooks.Lacks until Start. If it is nil, the node lacks nothing.
+	Lacks func([]*routetable.Rule, []*routetable.Service) []api.Mistake
+	// Secret returns the mesh's secret, from which the names of hidden values are derived. If it is nil, a random
+	// secret is used.
+	Secret func() *quota.Secret
+
+	StoredTenants StoredTenants // if nil, there are none
+}
+
+// Hooks connect Routes with the other parts of a node.
+type Hooks struct {
+	// MissingFor returns a function that lists what a rule needs and cannot have now.
+	MissingFor func() func(*routetable.Rule) []string
+	// MissingListener returns a function that fails for a rule whose listeners no node has. It may be nil.
+	MissingListener func() func(*routetable.Rule) error
+	// UnknownListeners warns about listeners that no node has.
+	UnknownListeners func([]routetable.Route) routetable.Problems
+	// UnknownRegions warns about regions that no node belongs to. It may be nil.
+	UnknownRegions func(*routetable.Spec) routetable.Problems
+	// MissingSecrets warns about secrets that a table names and the mesh does not have. It may be nil.
+	MissingSecrets func(*routetable.Table) routetable.Problems
+	// WithoutMonths returns the names of the members that cannot enforce a monthly rate. It may be nil.
+	WithoutMonths func() []string
+	// WithoutOverage returns the names of the members that do not know plan_overage. It may be nil.
+	WithoutOverage func() []string
+	// AdminAddress returns the address at which this node's admin port listens, as IP:PORT. It may be nil.
+	AdminAddress func() string
+	// NodeListeners returns the names of the listeners in this node's settings, and the names of the listeners
+	// that other nodes have open. If it is nil, there are none.
+	NodeListeners func() (own, elsewhere []string)
+	// WatchedFiles returns the route files that nodes watch, and the name of a node for each.
+	WatchedFiles func() map[string]string
+	// WatchedElsewhere reports whether another node watches a route file, or may do so.
+	WatchedElsewhere func(file string) bool
+	// Lacks returns what this node lacks for objects that it does not serve yet.
+	Lacks func([]*routetable.Rule, []*routetable.Service) []api.Mistake
+
+	// LacksForListeners returns why this node could not open listeners.
+	LacksForListeners func([]routetable.Listener) []api.Mistake
+
+	// Obstacle asks all nodes the question of CheckRequest, and returns why one could not serve the
+	// change.
+	Obstacle func(question []byte) error
+
+	// Try tries a change of the watched route file on some clients. It returns an error that wraps ErrOnTrial
+	// while they do, nil if the change can be applied for all, and else why it is not applied. nil = there are
+	// no trials.
+	Try func(p *Proposal, question []byte, author string) error
+
+	// Withdraw is called when the watched route file has no change left to try. It ends a trial of an earlier
+	// content of the file. It may be nil.
+	Withdraw func(author string)
+
+	// IsSetAside reports whether a node says that it has set this version aside.
+	IsSetAside func(version string) bool
+
+	// ExplainTrial replaces the explanation of a request by that of the table on trial, if its
+	// client gets that. nil = there are no trials.
+	ExplainTrial func(api.ExplainRequest, api.Explanation) (api.Explanation, error)
+
+	// ExplainIntercept returns what a feature does with a request before it reaches a route, or the empty
+	// string if the request passes. It may be nil.
+	ExplainIntercept func(host, path []byte, client netip.Addr) string
+
+	// RedirectsToHTTPS reports whether the node's settings redirect a request without TLS. It may be nil.
+	RedirectsToHTTPS func(*routetable.Table, *routetable.Request) bool
+
+	Edited        func() // called after an edit on this node
+	Served        func() // called when a new table is in service, by one goroutine at a time
+	ReportChanged func() // called when Report may return something else
+
+	Known        <-chan struct{} // closed once the table of the mesh is here, or it is certain that there is none
+	Synced       func() bool     // whether the table was compared with that of another node
+	MemberSynced <-chan struct{} // closed after the first comparison with another member
+	MayApplyFile func() bool     // whether this node comes first of those that have a route file to apply
+}
+
+// served is the table in service.
+type served struct {
+	table    *routetable.Table
+	since    time.Time
+	unserved []replica.Unserved // objects that this node cannot serve
+}
+
+// Open loads the table from disk. If there is no valid snapshot, the mesh or the route file
+// can restore it. ApplyFile applies the route file afterwards.
+func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
+	if cfg.Secret == nil {
+		own := new(quota.Secret)
+		_, _ = rand.Read(own[:]) // never fails
+		cfg.Secret = func() *quota.Secret { return own }
+	}
+	r := &Routes{
+		cfg:     cfg,
+		store:   Store{Store: replica.NewStore(cfg.Node)},
+		dir:     dir,
+		log:     log,
+		checked: map[string]bool{},
+	}
+	// These hooks apply until Start.
+	r.hooks = Hooks{
+		UnknownListeners: func([]routetable.Route) routetable.Problems { return nil },
+		WatchedFiles:     func() map[string]string { return nil },
+		Edited:           func() {},
+		ReportChanged:    func() {},
+		Lacks:            cfg.Lacks,
+		Obstacle:         r.ownObstacle,
+		Synced:           func() bool { return true },
+
+		LacksForListeners: func([]routetable.Listener) []api.Mistake { return nil }, // the node tries again to open what it cannot
+	}
+	if cfg.Lacks == nil {
+		r.hooks.Lacks = func([]*routetable.Rule, []*routetable.Service) []api.Mistake { return nil }
+	}
+	r.probation = openProbation(dir, cfg.Now())
+	r.store.SetYield(sched.Yield)
+	r.store.SetGate(r.probation)
+	if err := r.restore(); err != nil {
+		return nil, fmt.Errorf("read table: %w", err)
+	}
+	r.serve()
+	var err error
+	r.file, err = newRouteFile(cfg, r)
+	return r, err
+}
+
+// Start connects the other parts of the node. It has to be called before gossip can change
+// the table.
+func (r *Routes) Start(hooks Hooks) {
+	r.hooks = hooks
+	r.started = true
+	r.store.onErrorChange = hooks.ReportChanged
+	r.probation.isSetAside = hooks.IsSetAside
+	r.probation.serving(r.Table().Digest())
+}
+
+// Stop tells Routes that the process is about to end. Its end then says nothing about the table.
+func (r *Routes) Stop() { r.probation.stop() }
+
+// Run puts changes of the table into service and saves them, until ctx ends.
+func (r *Routes) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { r.file.watch(ctx) })
+	wg.Go(func() { r.saveLoop(ctx) })
+	wg.Go(func() { r.proveTables(ctx) })
+	for {
+		sched.Yield()
+		changed := r.store.Changed()
+		r.serve()
+		r.tellSetAside()
+		r.saveDropped()
+		r.countConflicts()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// Store returns the replicated table, which gossip keeps in sync.
+func (r *Routes) Store() *Store { return &r.store }
+
+// HasTable reports whether a route table was ever applied or received.
+func (r *Routes) HasTable() bool { return r.store.Table().Version() > 0 }
+
+// Table returns the table in service.
+func (r *Routes) Table() *routetable.Table { return r.active.Load().table }
+
+// AppliedAt returns when the table in service was applied.
+func (r *Routes) AppliedAt() time.Time { return r.active.Load().since }
+
+// Settled is closed once this node serves the table of the mesh, or there is none.
+func (r *Routes) Settled() <-chan struct{} { return r.file.settled }
+
+// serve puts the table of the store into service if it has changed.
+func (r *Routes) serve() {
+	r.serveMu.Lock()
+	defer r.serveMu.Unlock()
+	table := r.store.Table()
+	old := r.active.Load()
+	if old != nil && old.table == table {
+		return
+	}
+	now := r.cfg.Now().UTC()
+	r.active.Store(&served{table: table, since: now, unserved: r.unservedOf(table)})
+	r.warnExposed(table)
+	// A node's first table is new only to this node, unless it is version 1.
+	if old != nil && (old.table.Version() > 0 || table.Version() == 1) {
+		r.recordVersion(table.Version(), now)
+	}
+	if old == nil || !r.started {
+		return
+	}
+	r.hooks.Served()
+	r.probation.serving(table.Digest())
+	r.log.Info().
+		Uint64("routes_version", table.Version()).
+		Str("by", table.Stamp().Node).
+		Str("digest", table.Digest()).
+		Int("routes", len(table.Rules())).
+		Msg("version applied")
+}
+
+// SinceWindow is how long ServedSince knows a version.
+const SinceWindow = 10 * time.Minute
+
+func (r *Routes) recordVersion(version uint64, now time.Time) {
+	r.versionTimes.LoadOrStore(version, now)
+	r.versionTimes.Range(func(old, since any) bool {
+		if now.Sub(since.(time.Time)) > SinceWindow {
+			r.versionTimes.Delete(old)
+		}
+		return true
+	})
+}
+
+// ServedSince returns when this node began to serve a version; zero if that is longer ago
+// than SinceWindow.
+func (r *Routes) ServedSince(version uint64) time.Time {
+	since, _ := r.versionTimes.Load(version)
+	at, _ := since.(time.Time)
+	return at
+}
+
+// commitEdit prepares an edit, saves it and commits it. If a merge changes the table
+// meanwhile, it starts again.
+func (r *Routes) commitEdit(prepare func() (*replica.PreparedEdit, error), dryRun bool) (*replica.PreparedEdit, error) {
+	r.saveMu.Lock()
+	defer r.saveMu.Unlock()
+	for {
+		p, err := prepare()
+		if err == nil {
+			err = cmp.Or(r.checkMonthlyRates(p), r.checkOverage(p))
+		}
+		if err != nil || dryRun || p.NoChange() {
+			return p, err
+		}
+		snapshot := p.Snapshot()
+		if err := r.writeSnapshot(snapshot); err != nil {
+			return nil, err
+		}
+		switch err := r.store.Commit(p); {
+		case err == nil:
+			r.saved = savedEdit{edit: p, snapshot: snapshot}
+			r.onDisk = api.RoutesVersion{Version: p.Stamp().Version, Digest: p.Digest()}
+			r.hooks.Edited()
+			r.serve() // before the edit is acknowledged
+			return p, nil
+		case !errors.Is(err, replica.ErrStale):
+			return nil, errors.Join(err, r.dir.WriteKeeping(tableFile, r.store.Snapshot()))
+		}
+		// The snapshot on disk was never in service, so it is replaced at once.
+		if err := r.writeSnapshot(r.store.Snapshot()); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// writeSnapshot saves a snapshot before an edit is committed. Its error is for the user.
+func (r *Routes) writeSnapshot(data []byte) error {
+	if err := r.dir.WriteKeeping(tableFile, data); err != nil {
+		return api.NewProblem(
+			http.StatusInsufficientStorage,
+			"nothing was changed: the table could not be written to disk: %v",
+			err,
+		)
+	}
+	return nil
+}

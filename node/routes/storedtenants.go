@@ -1,0 +1,139 @@
+package routes
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/check"
+	"github.com/meshgw/meshgw/routetable/replica"
+)
+
+// StoredTenants are the tenants that the mesh keeps outside the route table. Its methods are called concurrently.
+type StoredTenants interface {
+	// Has reports whether a stored tenant has a name.
+	Has(name string) bool
+	// CountPlan returns the number of stored tenants that have a plan.
+	CountPlan(plan string) int
+	// Clash describes how a tenant of the route table conflicts with the stored tenants, or returns "".
+	Clash(t *routetable.Tenant) string
+}
+
+// placedTenants is an optional interface of StoredTenants.
+type placedTenants interface {
+	// Find returns the stored tenant with a name, or nil.
+	Find(name string) *routetable.TenantRule
+	// Unserved describes up to limit cases in which a route must respond with 503 to tenants that it admits.
+	Unserved(table *routetable.Table, limit int) []string
+}
+
+// maxUnserved bounds the warnings about unserved tenants, which usually have one cause.
+const maxUnserved = 20
+
+// unservedTenants warns of the routes that have no upstream or no endpoint for some of their tenants after p.
+func (r *Routes) unservedTenants(p *replica.PreparedEdit) (warnings routetable.Problems) {
+	stored, ok := r.cfg.StoredTenants.(placedTenants)
+	next := p.Table()
+	if p.NoChange() {
+		next = r.store.Table()
+	}
+	if !ok || next == nil {
+		return nil
+	}
+	for _, text := range stored.Unserved(next, maxUnserved) {
+		warnings = append(warnings, routetable.Problem{Severity: routetable.Warning, Message: text})
+	}
+	return warnings
+}
+
+// takenTenantNames returns an error for each new tenant of a controller that has the name of a stored tenant. source is
+// as in replica.Edit.
+func (r *Routes) takenTenantNames(spec *routetable.Spec, source string) (errs routetable.Problems) {
+	program, isProgram := replica.ProgramOf(source)
+	if !isProgram || r.cfg.StoredTenants == nil {
+		return nil
+	}
+	for i := range spec.Tenants {
+		t := &spec.Tenants[i]
+		if r.cfg.StoredTenants.Has(t.Name) && r.store.ProgramOf(t.ID()) != program {
+			errs = append(errs, routetable.Problem{
+				Object:  t.ID().String(),
+				Path:    check.Element("tenants", i) + ".name",
+				Message: "a stored tenant has this name: use another name",
+			})
+		}
+	}
+	return errs
+}
+
+// tenantWarnings warns of the tenants that p locks out: by a clash, by removing their plan from its last route, or by
+// leaving them without an upstream.
+func (r *Routes) tenantWarnings(p *replica.PreparedEdit) (warnings routetable.Problems) {
+	if r.cfg.StoredTenants == nil {
+		return nil
+	}
+	warnings = r.unservedTenants(p)
+	var formerPlans []string
+	for _, c := range p.Diff() {
+		formerPlans = append(formerPlans, plansOf(c.Kind, c.Before)...)
+		t := tenantOf(c.Kind, c.After)
+		if t == nil {
+			continue
+		}
+		if clash := r.cfg.StoredTenants.Clash(t); clash != "" {
+			warnings = append(warnings, routetable.Problem{
+				Severity: routetable.Warning,
+				Object:   t.ID().String(),
+				Message:  clash,
+			})
+		}
+	}
+	if len(formerPlans) == 0 || p.Table() == nil {
+		return warnings
+	}
+	return append(r.droppedPlans(formerPlans, p.Table()), warnings...)
+}
+
+// droppedPlans warns of each of the plans that has tenants, but no route in the next table.
+func (r *Routes) droppedPlans(plans []string, next *routetable.Table) (warnings routetable.Problems) {
+	listed := next.Plans()
+	slices.Sort(plans)
+	for _, plan := range slices.Compact(plans) {
+		if slices.Contains(listed, plan) {
+			continue
+		}
+		count := r.cfg.StoredTenants.CountPlan(plan)
+		for _, t := range next.Tenants() {
+			if t.Plan == plan {
+				count++
+			}
+		}
+		if count == 0 {
+			continue
+		}
+		tenants := fmt.Sprintf("%d tenants have", count)
+		if count == 1 {
+			tenants = "1 tenant has"
+		}
+		warnings = append(warnings, routetable.Problem{
+			Severity: routetable.Warning,
+			Message:  fmt.Sprintf("no route lists the plan %s any more, but %s this plan", plan, tenants),
+		})
+	}
+	return warnings
+}
+
+// plansOf returns the plans in the content of an object. It returns nil for a deleted object, and for other kinds than
+// routes.
+func plansOf(kind string, content []byte) []string {
+	var route struct {
+		Plans []string `json:"plans"`
+	}
+	hasPlans := kind == routetable.KindRoute && bytes.Contains(content, []byte(`"plans"`))
+	if !hasPlans || json.Unmarshal(content, &route) != nil {
+		return nil
+	}
+	return route.Plans
+}

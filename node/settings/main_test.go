@@ -1,0 +1,10 @@
+package settings
+
+import (
+	"testing"
+
+	"go.uber.org/goleak"
+)
+
+// Every goroutine that is started has to end.
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
