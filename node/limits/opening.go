@@ -14,7 +14,7 @@ import (
 )
 
 // Releases up to 0.8.0 keep monthly counts in records, and have no ledger. This file moves counts in both directions.
-// internal/ledger/DESIGN.md explains the steps.
+// quota/ledger/DESIGN.md explains the steps.
 
 const (
 	openingInterval = time.Second // between two steps towards the opening, and two pushes of records meanwhile

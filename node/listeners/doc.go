@@ -10,5 +10,5 @@
 //     that changes its port.
 //
 // Both kinds use http3.go for their UDP ports, and tickets.go to resume TLS sessions. addresses.go reports where
-// the node listens. CONTRIBUTING.md has the steps for adding a listener option.
+// the node listens. README.md has the steps for adding a listener option.
 package listeners
