@@ -26,7 +26,13 @@ import (
 // whileRunning starts a node, calls do once it is ready, and stops it.
 func whileRunning(t *testing.T, cfg settings.Config, do func(n *Node)) {
 	t.Helper()
-	n := New(cfg, "test", logs.Plain(zerolog.Nop()))
+	whileRunningIn(t, cfg, Environment{}, do)
+}
+
+// whileRunningIn is like whileRunning, but gives the node an environment.
+func whileRunningIn(t *testing.T, cfg settings.Config, env Environment, do func(n *Node)) {
+	t.Helper()
+	n := New(cfg, "test", logs.Plain(zerolog.Nop())).WithEnvironment(env)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()

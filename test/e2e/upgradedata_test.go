@@ -54,6 +54,8 @@ func (m *upgradeMesh) storeSamples() {
 		{"tenant", m.storeTenant},
 		{"month", m.storeMonth},
 		{"billing-day", m.storeBillingDay},
+		{"cell", m.storeCell},
+		{"extra", m.storeExtra},
 		{"region-drain", m.storeRegionDrain},
 		{"mesh-id", m.storeMeshID},
 		{"history", m.storeHistory}, // last, because the history keeps 50 changes, and the whole test makes a few more
@@ -234,6 +236,35 @@ func (m *upgradeMesh) storeBillingDay(name string) nodeCheck {
 		shown, err := m.try("meshgw", "tenant", "show", name, "-o", "json", "--admin", p.listen.Admin)
 		if !strings.Contains(shown, `"billing_day": 15`) {
 			return errors.Join(err, fmt.Errorf("the billing day is gone: %s", shown))
+		}
+		return nil
+	}
+}
+
+func (m *upgradeMesh) storeCell(name string) nodeCheck {
+	m.command("tenant", "put", name, "--plan", "isolated", "--cell", "c1", "--regions", "eu")
+	return func(p *process) error {
+		tenant, err := p.Admin.Tenant(m.t.Context(), name)
+		if tenant.Cell != "c1" || !slices.Equal(tenant.Regions, []string{"eu"}) {
+			return errors.Join(err, fmt.Errorf("got the tenant %+v", tenant))
+		}
+		return nil
+	}
+}
+
+// storeExtra raises a tenant's monthly quota. The check passes once the month has ended.
+func (m *upgradeMesh) storeExtra(name string) nodeCheck {
+	m.apply(`
+limits: [{name: %[1]s, key: tenant, rate: 20/month}]
+routes: [{name: %[1]s, match: [{path: /%[1]s}], auth: [{api_key: {}}], plans: [%[1]s], limits: [%[1]s], respond: {status: 200}}]`, name)
+	m.command("tenant", "put", name, "--plan", name)
+	month := time.Now().UTC().Month()
+	m.command("tenant", "extra", name, name, "500")
+	return func(p *process) error {
+		usage, err := p.Admin.TenantUsage(m.t.Context(), name)
+		hasExtra := len(usage.Limits) == 1 && usage.Limits[0].Extra == 500
+		if !hasExtra && time.Now().UTC().Month() == month {
+			return errors.Join(err, fmt.Errorf("got the usage %+v", usage))
 		}
 		return nil
 	}

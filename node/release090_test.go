@@ -1,0 +1,96 @@
+package node
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+// The data directory, the backup and the messages of 0.9.0 come from one mesh of two nodes. Monthly counts and bans
+// end by the clock, so these tests run on the day on which the samples were written.
+
+func TestTheDataDirectoryOfRelease090OpensCompletely(t *testing.T) {
+	t.Parallel()
+	cfg := configWithACME(t)
+	cfg.Gossip.KeyringFile = filepath.Join(t.TempDir(), "keyring.json")
+	err := errors.Join(
+		os.CopyFS(cfg.DataDir, os.DirFS("../test/e2e/testdata/releases/0.9.0")),
+		os.Remove(filepath.Join(cfg.DataDir, "drain.json")), // a drained node would not become ready
+		os.WriteFile(cfg.Gossip.KeyringFile, []byte(`["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="]`), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	whileRunningIn(t, cfg, dayOf090(), func(n *Node) {
+		checkSampleOf090(t, n)
+		if !n.retiredKeys.IsRetired([]byte("the key of the sample backups...")) {
+			t.Error("the retired gossip key is forgotten")
+		}
+	})
+}
+
+func TestTheBackupOfRelease090IsRestoredCompletely(t *testing.T) {
+	t.Parallel()
+	file, err := os.ReadFile("testdata/backups/0.9.0.backup")
+	cfg := restoredConfig(t, configWithACME(t), parseBackup(t, file, err), "testdata/backups/keyring.json")
+	whileRunningIn(t, cfg, dayOf090(), func(n *Node) { checkSampleOf090(t, n) })
+}
+
+// Each file is named after a state, and holds what a node sends to a peer that has none of that state.
+func TestTheMessagesOfRelease090AreMerged(t *testing.T) {
+	t.Parallel()
+	const folder = "testdata/release/messages-0.9.0"
+	files, err := os.ReadDir(folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg := configWithACME(t)
+	cfg.Node.Name = "new"
+	foundMesh(t, &cfg)
+	whileRunningIn(t, cfg, dayOf090(), func(n *Node) {
+		replicas := gossipStates(n.States())
+		for _, file := range files {
+			replica, ok := replicas[file.Name()]
+			if !ok {
+				t.Fatalf("the node has no state %s", file.Name())
+			}
+			message, err := os.ReadFile(filepath.Join(folder, file.Name()))
+			if err := errors.Join(err, replica.Merge(message)); err != nil {
+				t.Errorf("%s: %v", file.Name(), err)
+			}
+		}
+		checkSampleOf090(t, n)
+	})
+}
+
+// dayOf090 returns an environment whose clock starts soon after the samples were written.
+func dayOf090() Environment {
+	offset := time.Until(time.Date(2027, 1, 5, 15, 0, 0, 0, time.UTC))
+	return Environment{Now: func() time.Time { return time.Now().Add(offset) }}
+}
+
+func checkSampleOf090(t *testing.T, n *Node) {
+	t.Helper()
+	for path, wants := range map[string][]string{
+		"/v1/routes":                 {`"cell_upstreams"`, `"plan_overage"`},
+		"/v1/routes/history":         {"the sample"},
+		"/v1/tenants/acme":           {`"cell": "c1"`, `"uk"`},
+		"/v1/tenants/acme/usage":     {`"used": 50,`, `"extra": 500`}, // both nodes have served some of these requests
+		"/v1/tenants/valid/usage":    {`"used": 7,`, `"resets": "2027-01-15T00:00:00Z"`},
+		"/v1/tenants/over/usage":     {`"used": 13,`, `"overage": 3`},
+		"/v1/tenants/reset/usage":    {`"used": 2,`}, // 20 more requests came before the reset
+		"/v1/bans":                   {"203.0.113.7"},
+		"/v1/secrets":                {`"kept"`},
+		"/v1/endpoint-sets":          {"127.0.0.1:3000"},
+		"/v1/features/maintenance":   {"closed.example"},
+		"/v1/features/region-drains": {"database migration"},
+	} {
+		for _, want := range wants {
+			awaitBody(t, n.addresses.All().Admin+path, want)
+		}
+	}
+	if damaged := n.self.Dir.Damaged(); len(damaged) > 0 {
+		t.Errorf("these files are damaged: %q", damaged)
+	}
+}
