@@ -9,4 +9,4 @@ formatters:
       tab-len: 4
       reformat-tags: false
   exclusions:
-    paths: [_test\.go$, ^internal/testing/, ^bin/]
+    paths: [_test\.go$, ^test/, ^bin/]

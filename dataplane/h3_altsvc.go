@@ -28,7 +28,7 @@ func (a *altServices) announce(x *exchange.Exchange, r *exchange.Response) {
 	if !isOpen || x.Link {
 		return
 	}
-	if x.Rule != nil && decidesAltSvc(x.Rule.Rule, r.Status) {
+	if x.Route != nil && decidesAltSvc(x.Route.CompiledRoute, r.Status) {
 		return
 	}
 	value := append(make([]byte, 0, 32), altSvcClear...)
@@ -54,7 +54,7 @@ func portOf(authority []byte) int {
 }
 
 // decidesAltSvc reports whether a route sets or removes Alt-Svc itself in a response with this status.
-func decidesAltSvc(rule *routetable.Rule, status int) bool {
+func decidesAltSvc(rule *routetable.CompiledRoute, status int) bool {
 	isAltSvc := func(f routetable.Field) bool { return strings.EqualFold(f.Name, altSvc) }
 	if rule.Respond != nil && slices.ContainsFunc(rule.Respond.Headers, isAltSvc) {
 		return true

@@ -242,7 +242,7 @@ func TestARequestKeepsItsHookWhenTheTableChanges(t *testing.T) {
 		<-changed
 		return okay(head, c, r)
 	})
-	named := feature.Feature{Name: "test", Build: func(rule *routetable.Rule) (feature.Filter, error) {
+	named := feature.Feature{Name: "test", Build: func(rule *routetable.CompiledRoute) (feature.Filter, error) {
 		return feature.Func(func(*exchange.Exchange) (*feature.Response, feature.Hook) {
 			return nil, hook{finish: func(err error) { finished <- fmt.Sprint(rule.Name, " ", err) }}
 		}), nil
@@ -261,7 +261,7 @@ func TestARequestKeepsItsHookWhenTheTableChanges(t *testing.T) {
 
 func TestARouteWhoseAuthenticationCannotBeBuiltGets503(t *testing.T) {
 	t.Parallel()
-	broken := feature.Feature{Name: "broken", BuildAuth: func(*routetable.Rule, *routetable.Auth) (feature.AuthMethod, error) {
+	broken := feature.Feature{Name: "broken", BuildAuth: func(*routetable.CompiledRoute, *routetable.Auth) (feature.AuthMethod, error) {
 		return nil, errors.New("the key is missing")
 	}}
 	spec := toUpstream(startRecorder(t, okay).addr)

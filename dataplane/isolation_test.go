@@ -236,7 +236,7 @@ routes:
 	objects := spec.Objects()
 	objects.Routes = nil
 	table, _ := routetable.Compile(spec)
-	for _, r := range table.Rules() { // sorted by name
+	for _, r := range table.CompiledRoutes() { // sorted by name
 		objects.Routes = append(objects.Routes, new(*r.Spec))
 	}
 	objects.ProgramOf = func(id routetable.ID) string { return map[string]string{"prog": "prog"}[id.Name] }

@@ -62,7 +62,7 @@ func (l *lone) Name(k quota.Key, subject string) {
 	l.names[k] = subject
 }
 
-func (l *lone) Take(asks []quota.Ask) quota.Decision {
+func (l *lone) Take(asks []quota.Cost) quota.Decision {
 	if l.answers != nil {
 		return l.answers()
 	}
@@ -97,7 +97,7 @@ func (l *lone) poll(t quota.Ticket) quota.Decision {
 	}
 }
 
-func (l *lone) Release(asks []quota.Ask) {
+func (l *lone) Release(asks []quota.Cost) {
 	l.engine.Release(asks)
 	l.released.Add(1)
 }

@@ -17,7 +17,7 @@ const roundTripToHome = 30 * time.Millisecond
 // distantHome is a limiter that allows each request after a round trip.
 type distantHome struct{ *lone }
 
-func (distantHome) Take(asks []quota.Ask) quota.Decision {
+func (distantHome) Take(asks []quota.Cost) quota.Decision {
 	return quota.Decision{Verdict: quota.Wait, Ticket: 1, Limit: asks[len(asks)-1].Limit}
 }
 
@@ -76,7 +76,7 @@ type twoHomes struct {
 	second atomic.Pointer[quota.Limit]
 }
 
-func (h *twoHomes) Take(asks []quota.Ask) quota.Decision {
+func (h *twoHomes) Take(asks []quota.Cost) quota.Decision {
 	h.second.Store(asks[1].Limit)
 	return quota.Decision{Verdict: quota.Wait, Ticket: 1, Limit: asks[0].Limit}
 }

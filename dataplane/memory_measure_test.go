@@ -40,7 +40,7 @@ func TestAFeatureThatAllocatesWithoutTellingTheBudgetCausesRejectionsBelowTheLim
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		var kept [][]byte
-		hoarder := feature.Feature{Name: "hoarder", Build: func(*routetable.Rule) (feature.Filter, error) {
+		hoarder := feature.Feature{Name: "hoarder", Build: func(*routetable.CompiledRoute) (feature.Filter, error) {
 			return onRequest(func() {
 				mu.Lock()
 				defer mu.Unlock()

@@ -21,7 +21,7 @@ import (
 // withBallast returns a configuration with a budget of 100 MiB, of which a request for /ballast holds 93 MiB
 // while it waits for the endpoint.
 func withBallast() dataplane.Config {
-	ballast := feature.Feature{Name: "ballast", Build: func(*routetable.Rule) (feature.Filter, error) { return ballastFilter{}, nil }}
+	ballast := feature.Feature{Name: "ballast", Build: func(*routetable.CompiledRoute) (feature.Filter, error) { return ballastFilter{}, nil }}
 	return dataplane.Config{MemoryBudget: 100 << 20, Features: []feature.Feature{ballast}}
 }
 

@@ -38,8 +38,8 @@ func (s *Server) initFeatures() {
 	}
 }
 
-// build returns the value of live.Rule.Filters for a rule.
-func (fs *features) build(r *routetable.Rule) (any, error) {
+// build returns the value of live.Route.Filters for a rule.
+func (fs *features) build(r *routetable.CompiledRoute) (any, error) {
 	var chain []feature.Filter
 	if r.HasURLTemplate() {
 		chain = append(chain, fs.checkURL)
@@ -69,13 +69,13 @@ func (fs *features) build(r *routetable.Rule) (any, error) {
 // values of placeholders are known only after authentication.
 func (s *Server) checkURL(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 	origin := s.headers.Origin(x)
-	switch err := x.Rule.CheckURL(origin); {
+	switch err := x.Route.CheckURL(origin); {
 	case err != nil:
 		x.Result.Reject(problem.Error{
 			Code:   problem.BadRequest,
 			Detail: "The request has no valid new URL: " + err.Error() + ".",
 		})
-	case x.Rule.Redirect != nil && x.Rule.LeadsBack(origin):
+	case x.Route.Redirect != nil && x.Route.LeadsBack(origin):
 		x.Result.Reject(problem.Error{
 			Code:   problem.RedirectLoop,
 			Detail: "The route redirects to the URL that was requested.",
@@ -95,7 +95,10 @@ func rejectUnanswered(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 }
 
 // buildAuth returns the value of live.AuthMethod.Feature for a method, and the headers that it sets.
-func (fs *features) buildAuth(r *routetable.Rule, a *routetable.Auth) (method any, headers []string, err error) {
+func (fs *features) buildAuth(
+	r *routetable.CompiledRoute,
+	a *routetable.Auth,
+) (method any, headers []string, err error) {
 	for i := range fs.all {
 		if fs.all[i].BuildAuth == nil {
 			continue
@@ -115,7 +118,7 @@ func (fs *features) buildAuth(r *routetable.Rule, a *routetable.Auth) (method an
 // rejected, or if a feature has made the response own.
 func (s *Server) filterAndForward(x *exchange.Exchange) (ok bool, own *feature.Response) {
 	var hooks []feature.Hook
-	for _, f := range x.Rule.Filters.([]feature.Filter) {
+	for _, f := range x.Route.Filters.([]feature.Filter) {
 		own, hook := f.Request(x)
 		if hook != nil {
 			hooks = append(hooks, hook)
@@ -178,8 +181,8 @@ func (s *Server) Proxy() feature.Proxy { return proxy{s} }
 type proxy struct{ server *Server }
 
 func (p proxy) AssignRoute(x *exchange.Exchange, route string) {
-	if rule := x.Table.Compiled.Rule(route); rule != nil {
-		x.Rule = p.server.matcher.Rules.Rule(rule, x.Table)
+	if rule := x.Table.Compiled.CompiledRoute(route); rule != nil {
+		x.Route = p.server.matcher.Rules.Route(rule, x.Table)
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 
 // onEveryRoute returns a feature that gives each rule the filter f.
 func onEveryRoute(f filter.Func) filter.Feature {
-	return filter.Feature{Name: "test", Build: func(*routetable.Rule) (filter.Filter, error) { return f, nil }}
+	return filter.Feature{Name: "test", Build: func(*routetable.CompiledRoute) (filter.Filter, error) { return f, nil }}
 }
 
 // hook is a filter.Hook whose functions may be nil.
@@ -155,7 +155,7 @@ func TestAFilterStreamsItsResponse(t *testing.T) {
 
 func TestARouteThatNoFeatureCanServeGets503(t *testing.T) {
 	t.Parallel()
-	broken := filter.Feature{Name: "broken", Build: func(r *routetable.Rule) (filter.Filter, error) {
+	broken := filter.Feature{Name: "broken", Build: func(r *routetable.CompiledRoute) (filter.Filter, error) {
 		if r.Name == "broken" {
 			return nil, errors.New("the module is missing")
 		}
@@ -211,7 +211,7 @@ func (badge) Authenticate(x *exchange.Exchange) *filter.AuthError {
 
 func TestAFeatureIsAMethodOfAuthentication(t *testing.T) {
 	t.Parallel()
-	feature := filter.Feature{Name: "badge", BuildAuth: func(_ *routetable.Rule, a *routetable.Auth) (filter.AuthMethod, error) {
+	feature := filter.Feature{Name: "badge", BuildAuth: func(_ *routetable.CompiledRoute, a *routetable.Auth) (filter.AuthMethod, error) {
 		if a.MTLS == nil { // the feature has no key of its own
 			return nil, nil
 		}
@@ -255,7 +255,7 @@ func TestFeaturesRunOnlyAtTheFirstGateway(t *testing.T) {
 func TestARouteWithoutFiltersDoesNotAllocate(t *testing.T) {
 	unused := filter.Feature{
 		Name:      "unused",
-		Build:     func(*routetable.Rule) (filter.Filter, error) { return nil, nil },
+		Build:     func(*routetable.CompiledRoute) (filter.Filter, error) { return nil, nil },
 		Intercept: func(*exchange.Exchange) *filter.Response { return nil },
 	}
 	request := steadyWith(t, dataplane.Config{Features: []filter.Feature{unused}}, func(addr string) *routetable.Spec { return toUpstream(addr) }, "")

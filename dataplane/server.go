@@ -249,7 +249,7 @@ func (s *Server) handle(x *exchange.Exchange) {
 	s.load.Received[x.Priority].Add(1)
 	ok = ok && s.limits.Check(x)
 	if ok {
-		if x.Rule.Filters == nil || x.Preflight {
+		if x.Route.Filters == nil || x.Preflight {
 			ok = s.forwarder.Forward(x)
 		} else {
 			ok, own = s.filterAndForward(x)

@@ -43,7 +43,7 @@ func (s *Server) lookAtOnDemand(now time.Time, table *live.Table) {
 
 func needingStart(now time.Time, upstreams []*live.Upstream) (names []string) {
 	for _, u := range upstreams {
-		if u.OnDemand != nil && u.Shared.Gate.NeedsStart(now) {
+		if u.OnDemand != nil && u.Shared.WaitingRoom.NeedsStart(now) {
 			names = append(names, u.Name)
 		}
 	}
@@ -62,7 +62,7 @@ func (s *Server) Release(upstream string) {
 	s.regions.Release(upstream)
 	now := time.Now()
 	s.eachOnDemand(upstream, func(u *live.Upstream) {
-		u.Shared.Gate.Expect(now.Add(max(u.OnDemand.Wait, minLateStart)))
+		u.Shared.WaitingRoom.Expect(now.Add(max(u.OnDemand.Wait, minLateStart)))
 		s.regions.ProbeStart(now, u, s.draining.Load())
 	})
 }
@@ -75,7 +75,7 @@ func (s *Server) Runs(ctx context.Context, upstream string) bool {
 
 // SetCause notes why an upstream that is started on demand does not start; empty = nothing is wrong.
 func (s *Server) SetCause(upstream, cause string) {
-	s.eachOnDemand(upstream, func(u *live.Upstream) { u.Shared.Gate.SetCause(cause) })
+	s.eachOnDemand(upstream, func(u *live.Upstream) { u.Shared.WaitingRoom.SetCause(cause) })
 }
 
 // Rest notes that an upstream which is started on demand can be stopped, if it has not been used for idle. It returns
@@ -139,7 +139,7 @@ func (s *Server) OnDemand() (all []OnDemandStatus) {
 const minLateStart = 30 * time.Second
 
 // onDemandStatus judges a gate. An upstream that runs later than late after the call has failed to start.
-func onDemandStatus(now time.Time, g live.GateStatus, late time.Duration) OnDemandStatus {
+func onDemandStatus(now time.Time, g live.WaitingRoomStatus, late time.Duration) OnDemandStatus {
 	status := OnDemandStatus{State: Starting, Since: g.Since}
 	switch {
 	case !g.Closed:

@@ -54,7 +54,7 @@ func (s *Server) ReloadUpstreamTLS() error {
 			continue // the table on trial shares this upstream
 		}
 		isRead[u] = true
-		if err := s.endpoints.RereadTLSFiles(u.Service, u.Endpoints); err != nil {
+		if err := s.endpoints.RereadTLSFiles(u.CompiledUpstream, u.Endpoints); err != nil {
 			errs = append(errs, fmt.Errorf("upstream %s: %w", u.Name, err))
 		}
 	}
@@ -81,7 +81,7 @@ func (s *Server) publish(t *routetable.Table, onTrial *live.TrialTable) {
 	if old == nil {
 		return
 	}
-	s.tunnels.RoutesChanged(func(name string) bool { return next.Rule(name) != nil })
+	s.tunnels.RoutesChanged(func(name string) bool { return next.CompiledRoute(name) != nil })
 	hasEnded := !old.NamesStayIn(next) // looking up all series would take longer than the rest of an edit
 	s.pruneTraffic(next, hasEnded || s.keepsEndedTraffic)
 	old.Retire(next)
@@ -94,7 +94,7 @@ func (s *Server) publish(t *routetable.Table, onTrial *live.TrialTable) {
 func (s *Server) pruneTraffic(next *live.Table, mayHaveEnded bool) {
 	s.keepsEndedTraffic = false
 	s.cfg.Traffic.Prune(func(route string) bool {
-		has := !mayHaveEnded || route == "" || next.Rule(route) != nil
+		has := !mayHaveEnded || route == "" || next.CompiledRoute(route) != nil
 		s.keepsEndedTraffic = s.keepsEndedTraffic || !has
 		return has
 	})
@@ -103,4 +103,4 @@ func (s *Server) pruneTraffic(next *live.Table, mayHaveEnded bool) {
 // Unsupported lists the settings of r that the data plane does not support, in the
 // words of the route file. A route that has any responds with 503, because serving it
 // without them could be wrong.
-func Unsupported(r *routetable.Rule) []string { return live.Unsupported(r) }
+func Unsupported(r *routetable.CompiledRoute) []string { return live.Unsupported(r) }

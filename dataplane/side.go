@@ -52,7 +52,7 @@ func (s *Server) derive(from *exchange.Exchange, at stage, fields []message.Fiel
 		x.SNI = from.SNI
 		x.QueryKeys = bytes.Clone(from.QueryKeys) // its own route decides whether they count
 		x.ClientCert = from.ConnCert              // its own route decides whether the certificate counts
-		x.ParentAuth = from.ParentAuth || len(from.Rule.Spec.Auth) > 0
+		x.ParentAuth = from.ParentAuth || len(from.Route.Spec.Auth) > 0
 		return sub
 	}
 
@@ -72,7 +72,7 @@ func (s *Server) derive(from *exchange.Exchange, at stage, fields []message.Fiel
 
 	x.Path = bytes.Clone(from.Path)
 	x.UpstreamPath = bytes.Clone(from.UpstreamPath)
-	x.Rule = from.Rule
+	x.Route = from.Route
 	x.Target = from.Target
 	x.MatchedPrefix = from.MatchedPrefix
 	x.Priority = from.Priority
@@ -122,7 +122,7 @@ func withholdQueryKeys(from *exchange.Exchange, parts []*subrequest) {
 	if !from.HasQuery || !from.Table.Compiled.HasQueryKeys() {
 		return
 	}
-	rules := make([]*routetable.Rule, len(parts))
+	rules := make([]*routetable.CompiledRoute, len(parts))
 	for i, part := range parts {
 		rules[i] = part.findRule(from)
 	}
@@ -132,7 +132,7 @@ func withholdQueryKeys(from *exchange.Exchange, parts []*subrequest) {
 			continue
 		}
 		isForeignKey := func(name []byte) bool {
-			reads := func(rule *routetable.Rule) bool { return rule != nil && rule.IsQueryKey(name) }
+			reads := func(rule *routetable.CompiledRoute) bool { return rule != nil && rule.IsQueryKey(name) }
 			return !reads(rules[i]) && slices.ContainsFunc(rules, reads)
 		}
 		if query, keys := message.SplitQuery(x.Query, isForeignKey); keys != nil {
@@ -143,10 +143,10 @@ func withholdQueryKeys(from *exchange.Exchange, parts []*subrequest) {
 }
 
 // findRule returns the rule of the parent's table that matches the request, or nil. The request has not started yet.
-func (p *subrequest) findRule(from *exchange.Exchange) *routetable.Rule {
+func (p *subrequest) findRule(from *exchange.Exchange) *routetable.CompiledRoute {
 	x := &p.x
 	x.Client = from.Client
-	return from.Table.Compiled.RuleBehindRedirect(&routetable.Request{
+	return from.Table.Compiled.RouteBehindRedirect(&routetable.Request{
 		Listener: from.Scratch.Match.Listener, // differs from x.Listener if a proxy has ended TLS
 		HTTPS:    from.HTTPS,
 		Method:   x.Method,

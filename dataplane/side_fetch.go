@@ -30,7 +30,7 @@ func (p proxy) AppendText(b []byte, x *exchange.Exchange, text []routetable.Part
 // AppendRewritten implements filter.Proxy.
 func (p proxy) AppendRewritten(b []byte, x *exchange.Exchange) []byte {
 	origin := p.server.headers.Origin(x)
-	return x.Rule.AppendTarget(x.Rule.AppendHost(b, origin), origin)
+	return x.Route.AppendTarget(x.Route.AppendHost(b, origin), origin)
 }
 
 // Fetch implements filter.Proxy.
@@ -40,19 +40,19 @@ func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.
 		return nil
 	}
 	if !from.Authenticated { // the request was rejected by its authentication or earlier, so no credential is verified
-		from.AuthHeaders = slices.Concat(from.Rule.Auth.CopiedHeaders, credentials.Headers(from.Rule.Rule))
+		from.AuthHeaders = slices.Concat(from.Route.Auth.CopiedHeaders, credentials.Headers(from.Route.CompiledRoute))
 	}
 	fields, _ := p.server.inheritedFields(from)
-	fields = slices.DeleteFunc(fields, func(f message.Field) bool { return isWithheld(from.Rule, &f) })
+	fields = slices.DeleteFunc(fields, func(f message.Field) bool { return isWithheld(from.Route, &f) })
 	sub := p.server.derive(from, stageIdentified, fields)
 	sub.setTarget("/")
 	x := &sub.x
 	rule := *u.ForwardedRule
 	target := *u.ForwardedRule.Targets[0]
-	rule.Rule = &routetable.Rule{Name: from.Rule.Name, RequestHeaders: p.expand(from, edit)}
+	rule.CompiledRoute = &routetable.CompiledRoute{Name: from.Route.Name, RequestHeaders: p.expand(from, edit)}
 	target.Timeouts.Request = exchange.Shorter(target.Timeouts.Request, fetchTimeout)
 	target.Timeouts.Idle = fetchTimeout
-	x.Rule = &rule
+	x.Route = &rule
 	x.Target = &target
 	if u.RestartWait > 0 {
 		x.Attempt.StartBy = time.Now() // a client that already has an error must not wait for a restart
@@ -71,7 +71,7 @@ func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.
 
 // isWithheld reports whether the route sets or removes a request header for any of its upstreams. The route's services
 // rely on never seeing the client's value of such a header.
-func isWithheld(rule *live.Rule, f *message.Field) bool {
+func isWithheld(rule *live.Route, f *message.Field) bool {
 	return live.IsWithheld(rule.RequestHeaders, f) || slices.ContainsFunc(rule.Targets, func(t *live.Target) bool {
 		return t.Rule != nil && live.IsWithheld(t.Rule.RequestHeaders, f)
 	})

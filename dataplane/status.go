@@ -84,10 +84,10 @@ func appendStatuses(
 		}
 		status := UpstreamStatus{
 			Upstream: u.Name,
-			Endpoint: e.Address.URL,
-			Region:   e.Address.Region,
-			Weight:   e.Address.Weight,
-			Backup:   e.Address.Backup,
+			Endpoint: e.Configured.URL,
+			Region:   e.Configured.Region,
+			Weight:   e.Configured.Weight,
+			Backup:   e.Configured.Backup,
 			State:    state.Status.String(),
 			Since:    state.Since,
 			Reason:   state.Reason,
@@ -96,8 +96,8 @@ func appendStatuses(
 			Latency:  e.State.Latency(now),
 		}
 		status.Unreached = neverReached(u, e)
-		status.KeepsSessions = e.Address.KeepSessions && u.Sticky != nil
-		if !u.Direct && lostRegions[e.Address.Region] {
+		status.KeepsSessions = e.Configured.KeepSessions && u.Sticky != nil
+		if !u.Direct && lostRegions[e.Configured.Region] {
 			status.State = "unhealthy"
 			status.Reason = "no node of its region can be reached"
 		}
@@ -127,7 +127,7 @@ func (s *Server) EachEndpoint(visit func(upstream, region string, e *failover.En
 	}
 	for u := range sched.InSteps(upstreams) {
 		for _, e := range u.Endpoints {
-			visit(u.Name, e.Address.Region, e.State)
+			visit(u.Name, e.Configured.Region, e.State)
 		}
 	}
 }
@@ -232,7 +232,7 @@ func (s *Server) Unanswered() []UnansweredStatus {
 			if abandoned, conclusive := e.State.Abandonments(now); conclusive {
 				all = append(all, UnansweredStatus{
 					Upstream: u.Name,
-					Endpoint: e.Address.URL,
+					Endpoint: e.Configured.URL,
 					Region:   e.State.Region(),
 					Clients:  abandoned.Count,
 					Since:    abandoned.Since,

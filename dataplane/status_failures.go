@@ -25,7 +25,7 @@ func (c *failureCollector) Collect(ch chan<- prometheus.Metric) {
 	// The series without a route always exists. The alerts recognize a node that has this metric by it.
 	ch <- prometheus.MustNewConstMetric(c.desc, prometheus.CounterValue, float64(failures[""]), "")
 	for route, n := range failures {
-		if route != "" && table.Rule(route) != nil {
+		if route != "" && table.CompiledRoute(route) != nil {
 			ch <- prometheus.MustNewConstMetric(c.desc, prometheus.CounterValue, float64(n), route)
 		}
 	}

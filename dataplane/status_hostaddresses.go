@@ -27,8 +27,8 @@ func (s *Server) HostAddresses() []HostAddress {
 				healthy := e.Status(now).Status == failover.Closed && !e.NeverReached()
 				all = append(all, HostAddress{
 					Upstream: u.Name,
-					Endpoint: e.Address.URL,
-					Region:   e.Address.Region,
+					Endpoint: e.Configured.URL,
+					Region:   e.Configured.Region,
 					IP:       e.IP,
 					Healthy:  healthy,
 				})

@@ -16,8 +16,8 @@ import (
 func (s *Server) EndMetrics() {
 	t := s.table.Load()
 	s.requestMetrics.DeleteEnded(
-		func(route string) bool { return t.Rule(route) != nil },
-		func(upstream string) bool { return t.Service(upstream) != nil },
+		func(route string) bool { return t.CompiledRoute(route) != nil },
+		func(upstream string) bool { return t.CompiledUpstream(upstream) != nil },
 	)
 }
 

@@ -102,7 +102,7 @@ func (c *servedConn) awaitsServer(read []byte, err error) bool {
 
 // serveTCP connects the client to an endpoint of rule, which is nil if no route matches. received was already read from
 // client. If the connection is accepted, c.handOver starts its relay.
-func (c *servedConn) serveTCP(table *live.Table, rule *routetable.Rule, client net.Conn, received []byte) {
+func (c *servedConn) serveTCP(table *live.Table, rule *routetable.CompiledRoute, client net.Conn, received []byte) {
 	if !c.markActive() {
 		return
 	}
@@ -140,14 +140,14 @@ func (c *servedConn) serveTCP(table *live.Table, rule *routetable.Rule, client n
 }
 
 // connectTCP runs the steps of a request up to the response. If it returns false, x.Result.Problem says why.
-func (s *Server) connectTCP(x *exchange.Exchange, rule *routetable.Rule) bool {
+func (s *Server) connectTCP(x *exchange.Exchange, rule *routetable.CompiledRoute) bool {
 	if !s.settings.Load().identity.Identify(x) || !s.access.CheckAddress(x) {
 		return false
 	}
 	if rule == nil {
 		return x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "No route matches the connection."})
 	}
-	x.Rule = s.tables.Rule(rule, x.Table)
+	x.Route = s.tables.Route(rule, x.Table)
 	x.Priority = failover.Priority(rule.Priority)
 	s.load.Received[x.Priority].Add(1)
 	switch {

@@ -27,7 +27,7 @@ type openTCP struct {
 	client    netip.Addr
 	requestID []byte
 	identity  exchange.Identity
-	rule      *live.Rule
+	rule      *live.Route
 	target    *live.Target
 	tenant    *live.Tenant
 	priority  failover.Priority
@@ -41,7 +41,7 @@ type openTCP struct {
 // tcpLimits is what the limits have noted in the exchange of a TCP connection.
 type tcpLimits struct {
 	decision  quota.Decision
-	held      []quota.Ask
+	held      []quota.Cost
 	unsettled []statuscount.Entry
 	wait      time.Duration
 }
@@ -55,7 +55,7 @@ func newOpenTCP(c *clientConn, x *exchange.Exchange) *openTCP {
 		client:    x.Client,
 		requestID: bytes.Clone(x.RequestID),
 		identity:  x.Identity,
-		rule:      x.Rule,
+		rule:      x.Route,
 		target:    x.Target,
 		tenant:    x.Tenant,
 		priority:  x.Priority,
@@ -84,7 +84,7 @@ func (o *openTCP) restore(x *exchange.Exchange) {
 	x.Client = o.client
 	x.RequestID = o.requestID
 	x.Identity = o.identity
-	x.Rule = o.rule
+	x.Route = o.rule
 	x.Target = o.target
 	x.Tenant = o.tenant
 	x.Priority = o.priority

@@ -91,7 +91,7 @@ func forgetResponseHead(x *exchange.Exchange) {
 func pathOf(x *exchange.Exchange) tcpproxy.Path {
 	e := x.Attempt.Endpoint
 	if e.Gateway != "" {
-		path := tcpproxy.Path{Route: x.Rule.Name, Gateway: e.Gateway}
+		path := tcpproxy.Path{Route: x.Route.Name, Gateway: e.Gateway}
 		if value, count := message.Named(x.Attempt.Response.Fields, endpointHeader); count == 1 {
 			path.Remote.URL, path.Remote.IP, _ = strings.Cut(string(value), " ")
 			path.Remote.Region = e.State.Region()
@@ -102,7 +102,7 @@ func pathOf(x *exchange.Exchange) tcpproxy.Path {
 	if x.Forwarded != nil {
 		return tcpproxy.Path{Route: string(x.Forwarded.Route), Server: server, Gateway: string(x.Forwarded.Node)}
 	}
-	return tcpproxy.Path{Route: x.Rule.Name, Server: server}
+	return tcpproxy.Path{Route: x.Route.Name, Server: server}
 }
 
 // appendEndpointHeader appends the line of endpointHeader to a response head.
@@ -186,7 +186,7 @@ func (c *clientConn) startRelay(plan *relayPlan, finish func(tcpproxy.Result)) {
 	relay := tcpproxy.New(plan.config)
 	record.Relay = relay
 	if !plan.isForwarded {
-		hasRoute := func(route string) bool { return s.table.Load().Rule(route) != nil }
+		hasRoute := func(route string) bool { return s.table.Load().CompiledRoute(route) != nil }
 		unregister = s.tunnels.Add(plan.path.Route, func() { c.stopRelay(relay, errRouteDeleted) }, hasRoute)
 	}
 	s.clients.relays.Add(record, plan.upstream, plan.endpoint, s.regions.Mesh.Load())
@@ -238,9 +238,9 @@ func (c *clientConn) stopRelay(relay *tcpproxy.Relay, cause error) {
 // forgetTable removes the references to the route table from x. A connection may stay open for weeks, and each
 // connection would otherwise keep another version of the whole table in memory.
 func forgetTable(x *exchange.Exchange) {
-	rule := *x.Rule
+	rule := *x.Route
 	rule.Table = nil
-	x.Rule = &rule
+	x.Route = &rule
 	x.Table = nil
 	x.Trial = nil
 }

@@ -98,7 +98,7 @@ func (b Breaker) Claim(now time.Time) (Breaker, bool) {
 // Report applies the outcome of a request that started at began. Requests from before
 // the opening, or before the current probe, are ignored. jitter, uniform in [0,1),
 // varies how long the breaker stays open.
-func (b Breaker) Report(now, began time.Time, kind Kind, c BreakerConfig, jitter float64) Breaker {
+func (b Breaker) Report(now, began time.Time, kind OutcomeKind, c BreakerConfig, jitter float64) Breaker {
 	if b.OpenedAt.IsZero() {
 		return b.reportClosed(now, began, kind, c.withDefaults(), jitter)
 	}
@@ -116,7 +116,7 @@ func (b Breaker) Report(now, began time.Time, kind Kind, c BreakerConfig, jitter
 	}
 }
 
-func (b Breaker) reportClosed(now, began time.Time, kind Kind, c BreakerConfig, jitter float64) Breaker {
+func (b Breaker) reportClosed(now, began time.Time, kind OutcomeKind, c BreakerConfig, jitter float64) Breaker {
 	switch {
 	case kind == Canceled || kind == Abandoned || c.Off || began.Before(b.ClosedAt):
 		return b

@@ -51,7 +51,7 @@ func (w *twin) claim(now time.Time) bool {
 	return false
 }
 
-func (w *twin) report(now, began time.Time, kind failover.Kind, jitter float64) {
+func (w *twin) report(now, began time.Time, kind failover.OutcomeKind, jitter float64) {
 	bad := kind != failover.OK
 	switch {
 	case w.state == "closed" && kind != failover.Canceled && !began.Before(w.closed):
@@ -93,7 +93,7 @@ func TestBreakerDoesWhatItsTwinDoes(t *testing.T) {
 				}
 			} else if len(began) > 0 {
 				i := rapid.IntRange(0, len(began)-1).Draw(t, "which")
-				kind := rapid.SampledFrom([]failover.Kind{failover.OK, failover.Canceled, failover.Reset, failover.TimedOut, failover.Reset}).Draw(t, "kind")
+				kind := rapid.SampledFrom([]failover.OutcomeKind{failover.OK, failover.Canceled, failover.Reset, failover.TimedOut, failover.Reset}).Draw(t, "kind")
 				b = b.Report(now, began[i], kind, failover.BreakerConfig{}, jitter)
 				w.report(now, began[i], kind, jitter)
 				began = append(began[:i], began[i+1:]...)

@@ -54,7 +54,7 @@ func (s *site) step(now time.Time, rate int) int {
 	return 1
 }
 
-func (s *site) kind(now time.Time) failover.Kind {
+func (s *site) kind(now time.Time) failover.OutcomeKind {
 	if s.up(now) {
 		return failover.OK
 	}

@@ -142,7 +142,7 @@ func TestABusyEndpointOnlyPauses(t *testing.T) {
 }
 
 func TestAPassingCheckClosesABreakerOnlyForWhatItDisproves(t *testing.T) {
-	for kind, want := range map[failover.Kind]failover.Status{
+	for kind, want := range map[failover.OutcomeKind]failover.Status{
 		failover.ConnectFailed: failover.Closed, failover.Unavailable: failover.Closed, failover.TimedOut: failover.Open, failover.Reset: failover.Open,
 	} {
 		e, later := old(1)[0], start.Add(time.Second)
@@ -246,7 +246,7 @@ func TestAnEndpointThatHungIsBackWhenItsCheckRecovers(t *testing.T) {
 }
 
 func TestAnEndpointThatOtherNodesCanConnectToIsALastResort(t *testing.T) {
-	for kind, want := range map[failover.Kind]bool{failover.TimedOut: true, failover.Reset: true, failover.ConnectFailed: false} {
+	for kind, want := range map[failover.OutcomeKind]bool{failover.TimedOut: true, failover.Reset: true, failover.ConnectFailed: false} {
 		there, here := old(1)[0], old(1)
 		respond(start, there, 5, failover.Outcome{Kind: kind})
 		verdict, _ := there.Verdict("up", failover.Check{})
@@ -275,7 +275,7 @@ func TestAnIdleNodeUsesAnEndpointThatOnlyTheOtherNodeCannotReach(t *testing.T) {
 func TestAFailedProbeKeepsTheStartOfTheOutage(t *testing.T) {
 	e := old(1)[0]
 	b := failover.NewBalancer(failover.Random, candidates([]*failover.Endpoint{e}))
-	probe := func(now time.Time, kind failover.Kind) {
+	probe := func(now time.Time, kind failover.OutcomeKind) {
 		picked(t, b, now, 1)
 		e.Begin(now)
 		e.End(now, failover.Outcome{Kind: kind})

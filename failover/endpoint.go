@@ -277,7 +277,7 @@ func (e *Endpoint) noteRefusal() {
 }
 
 // setBreaker stores the breaker's next state. reason is the outcome that led to it. The caller holds e.mu.
-func (e *Endpoint) setBreaker(now time.Time, next Breaker, reason Kind) {
+func (e *Endpoint) setBreaker(now time.Time, next Breaker, reason OutcomeKind) {
 	opened := next.OpenedAt.After(e.breaker.OpenedAt)
 	closed := next.ClosedAt.After(e.breaker.ClosedAt)
 	e.breaker = next

@@ -12,7 +12,7 @@ import (
 )
 
 // try sends one request through e.
-func try(now time.Time, e *failover.Endpoint, kind failover.Kind, latency time.Duration) {
+func try(now time.Time, e *failover.Endpoint, kind failover.OutcomeKind, latency time.Duration) {
 	e.Begin(now.Add(-latency))
 	e.End(now, failover.Outcome{Kind: kind, Latency: latency})
 }
@@ -345,7 +345,7 @@ func TestWordsOfTheRouteFile(t *testing.T) {
 }
 
 func TestKindsThatCountAgainstTheEndpoint(t *testing.T) {
-	for kind, want := range map[failover.Kind]string{
+	for kind, want := range map[failover.OutcomeKind]string{
 		failover.OK: "", failover.Canceled: "", failover.ConnectFailed: "connect_failure", failover.Reset: "reset",
 		failover.TimedOut: "timeout", failover.Unavailable: "unavailable", failover.Stalled: "",
 	} {

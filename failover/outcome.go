@@ -2,26 +2,26 @@ package failover
 
 import "time"
 
-// Kind says how an attempt at an endpoint ended.
-type Kind uint8
+// OutcomeKind says how an attempt at an endpoint ended.
+type OutcomeKind uint8
 
 // The kinds of outcomes.
 const (
-	OK            Kind = iota // a response, 4xx and 500 included: these are usually not the endpoint's fault
-	ConnectFailed             // no connection, so nothing was sent
-	Reset                     // the connection broke before the response was complete
-	TimedOut                  // no response within the timeout
-	Unavailable               // a response with status 502, 503 or 504
-	Stalled                   // given up because the endpoint became unhealthy meanwhile: see Endpoint.HangsSince
-	Canceled                  // given up for a reason that has nothing to do with the endpoint, such as a client that disconnected
-	Abandoned                 // the client disconnected after waiting much longer than usual: see Abandonments
+	OK            OutcomeKind = iota // a response, 4xx and 500 included: these are usually not the endpoint's fault
+	ConnectFailed                    // no connection, so nothing was sent
+	Reset                            // the connection broke before the response was complete
+	TimedOut                         // no response within the timeout
+	Unavailable                      // a response with status 502, 503 or 504
+	Stalled                          // given up because the endpoint became unhealthy meanwhile: see Endpoint.HangsSince
+	Canceled                         // given up for a reason that has nothing to do with the endpoint, such as a client that disconnected
+	Abandoned                        // the client disconnected after waiting much longer than usual: see Abandonments
 )
 
 // Failed reports whether the endpoint is to blame.
-func (k Kind) Failed() bool { return k != OK && k != Canceled }
+func (k OutcomeKind) Failed() bool { return k != OK && k != Canceled }
 
 // String returns the name that the access log uses.
-func (k Kind) String() string {
+func (k OutcomeKind) String() string {
 	switch k {
 	case OK:
 		return "ok"
@@ -45,7 +45,7 @@ func (k Kind) String() string {
 
 // Outcome is the result of an attempt at an endpoint.
 type Outcome struct {
-	Kind Kind
+	Kind OutcomeKind
 	// Latency is the time from Begin to the response header or the failure; 0 if it was
 	// not measured.
 	Latency time.Duration

@@ -70,7 +70,7 @@ func (e *Endpoint) probeInterval(now time.Time, need ProbeReason) (time.Duration
 }
 
 // ProbeDone reports the outcome of a background probe. A success closes the breaker, and a failure opens it.
-func (e *Endpoint) ProbeDone(now time.Time, kind Kind) {
+func (e *Endpoint) ProbeDone(now time.Time, kind OutcomeKind) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	config := e.settings.Load().Breaker

@@ -8,7 +8,7 @@ import (
 )
 
 // tries counts how often e is tried within d, each time with the given outcome.
-func tries(now time.Time, d time.Duration, e *failover.Endpoint, need failover.ProbeReason, kind failover.Kind) int {
+func tries(now time.Time, d time.Duration, e *failover.Endpoint, need failover.ProbeReason, kind failover.OutcomeKind) int {
 	n := 0
 	for end := now.Add(d); now.Before(end); now = now.Add(10 * time.Millisecond) {
 		if e.ProbeDue(now, need) {
@@ -24,8 +24,8 @@ func TestBackgroundTriesFollowTheNeed(t *testing.T) {
 	tests := []struct {
 		name     string
 		need     failover.ProbeReason
-		openedBy failover.Kind
-		kind     failover.Kind
+		openedBy failover.OutcomeKind
+		kind     failover.OutcomeKind
 		for_     time.Duration
 		from, to int
 	}{

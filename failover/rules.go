@@ -4,7 +4,7 @@ package failover
 
 // isFault reports whether a failed attempt counts against the endpoint. answered says that the endpoint has
 // responded to another request since the attempt began.
-func isFault(kind Kind, answered bool) bool {
+func isFault(kind OutcomeKind, answered bool) bool {
 	switch kind {
 	case TimedOut:
 		return !answered
@@ -29,7 +29,7 @@ const (
 
 // After reports whether a request that may have reached the endpoint can be retried after an attempt of the given
 // kind. named says that the route file lists this outcome in retries.on.
-func (r Repeatable) After(kind Kind, named bool) bool {
+func (r Repeatable) After(kind OutcomeKind, named bool) bool {
 	switch {
 	case r == Once:
 		return false

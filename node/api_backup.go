@@ -52,6 +52,10 @@ func (g *gateway) describeBackup() backup.Header {
 // snapshotRoutes returns the Row.Snapshot of a route table, which includes its history.
 func snapshotRoutes(store *replica.Store) func() saved.Snapshot {
 	return func() saved.Snapshot {
-		return saved.Snapshot{File: backup.RoutesFile, Data: store.Snapshot(), Count: new(len(store.Table().Rules()))}
+		return saved.Snapshot{
+			File:  backup.RoutesFile,
+			Data:  store.Snapshot(),
+			Count: new(len(store.Table().CompiledRoutes())),
+		}
 	}
 }

@@ -40,7 +40,7 @@ func (n *Node) reportedFacts() (f doctor.Facts) {
 	traffic := trafficHistory(n.observability.traffic)
 	table := n.routes.Table()
 	for i := range traffic {
-		rule := table.Rule(traffic[i].Route)
+		rule := table.CompiledRoute(traffic[i].Route)
 		traffic[i].TCP = rule != nil && rule.TCP
 	}
 	if n.members.MeasuresPeers(n.mesh.Members()) {
@@ -50,7 +50,7 @@ func (n *Node) reportedFacts() (f doctor.Facts) {
 		f.Members = slices.DeleteFunc(f.Members, func(m doctor.Member) bool { return m.Status == api.MemberAlive })
 	}
 	f.Traffic = slices.DeleteFunc(traffic, func(t doctor.Traffic) bool {
-		return n.features.diverts(table.Rule(t.Route))
+		return n.features.diverts(table.CompiledRoute(t.Route))
 	})
 	return f
 }
@@ -172,9 +172,9 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 // upstreamFacts returns the facts of all upstreams, and the limits that they are close to.
 func (n *Node) upstreamFacts(closed []doctor.ClosedRegion) (all []doctor.Upstream, uses []doctor.Use) {
 	table := n.routes.Table()
-	all = make([]doctor.Upstream, 0, len(table.Services()))
+	all = make([]doctor.Upstream, 0, len(table.CompiledUpstreams()))
 	for u := range n.eachUpstream(closed) {
-		service := table.Service(u.Name)
+		service := table.CompiledUpstream(u.Name)
 		all = append(all, factsOfUpstream(u, service, closed))
 		if service != nil { // otherwise the table has changed meanwhile
 			uses = append(uses, upstreamUsage(u, service)...)
@@ -184,7 +184,11 @@ func (n *Node) upstreamFacts(closed []doctor.ClosedRegion) (all []doctor.Upstrea
 }
 
 // factsOfUpstream returns the facts of u, which list only its unhealthy endpoints. service may be nil.
-func factsOfUpstream(u api.Upstream, service *routetable.Service, closed []doctor.ClosedRegion) doctor.Upstream {
+func factsOfUpstream(
+	u api.Upstream,
+	service *routetable.CompiledUpstream,
+	closed []doctor.ClosedRegion,
+) doctor.Upstream {
 	sick := doctor.Upstream{Name: u.Name, Total: map[string]int{}, Refused: u.Refused, Alone: u.Alone}
 	if slices.ContainsFunc(closed, func(c doctor.ClosedRegion) bool { return c.Reason == u.Alone }) {
 		sick.Alone = "" // reported as a closed region
@@ -299,7 +303,7 @@ func (n *Node) resourceUsage(upstreams []doctor.Use) []doctor.Use {
 }
 
 // upstreamUsage returns the limits that an upstream or its endpoints are close to.
-func upstreamUsage(u api.Upstream, service *routetable.Service) (all []doctor.Use) {
+func upstreamUsage(u api.Upstream, service *routetable.CompiledUpstream) (all []doctor.Use) {
 	if 2*u.Pending >= service.MaxPending && u.Pending > 0 {
 		all = append(all, doctor.Use{
 			What:  doctor.UpstreamPending,
@@ -347,7 +351,7 @@ func (n *Node) frequentLimitWaits() (all []limitwaits.Frequent) {
 
 // unverified returns the first upstreams of a table whose endpoints may show any certificate.
 func unverified(t *routetable.Table) (upstreams []string) {
-	for _, s := range t.Services() {
+	for _, s := range t.CompiledUpstreams() {
 		hasTLS := func(a routetable.Address) bool { return a.TLS }
 		if s.TLS.InsecureSkipVerify && slices.ContainsFunc(s.Endpoints, hasTLS) && len(upstreams) < maxFailures {
 			upstreams = append(upstreams, s.Name)

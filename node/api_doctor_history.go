@@ -31,7 +31,9 @@ type findingHistory struct {
 func (h *findingHistory) run(ctx context.Context, dir *datadir.Dir, diagnose func() api.Diagnosis) {
 	h.saved, _ = datadir.ReadJSON[[]doctor.Past](dir, findingsFile) // without it, the history starts empty
 	for i := range h.saved {
-		h.saved[i].What = printable.RedactProblems(h.saved[i].What) // version 0.3.0 saved the faulty lines of route files
+		h.saved[i].What = printable.RedactProblems(
+			h.saved[i].What,
+		) // version 0.3.0 saved the faulty lines of route files
 	}
 	h.past.Store(&h.saved)
 	loop.Every(ctx, doctor.LookEvery, func(time.Time) { h.add(dir, diagnose()) })

@@ -13,7 +13,7 @@ import (
 
 func TestTheDoctorNamesAnUnsupportedNodeAndShowsNothingOfItsAnswer(t *testing.T) {
 	t.Parallel()
-	m := besideOldNode(t, roster.Node{Build: "0.4.0", LimitMessages: roster.LimitCalls}, api.MemberAlive)
+	m := besideOldNode(t, roster.Report{Build: "0.4.0", Capability: roster.LimitCalls}, api.MemberAlive)
 	results := members.RejectUnsupported([]calls.Result{
 		{Node: "a", Data: []byte(`{"node":"a"}`)},
 		{Node: "b", Data: []byte(`{"node":"b"}`)},
@@ -38,11 +38,11 @@ func TestTheDoctorNamesAnUnsupportedNodeAndShowsNothingOfItsAnswer(t *testing.T)
 const adviceFor040 = "old runs meshgw 0.4.0, which is too old for this mesh: upgrade it one release at a time to 0.5.0 or later, or stop it"
 
 // besideOldNode returns a mesh with a node of this release, a node of 0.5.0, a node without a report, and the node "old".
-func besideOldNode(t *testing.T, old roster.Node, status string) *members.List {
+func besideOldNode(t *testing.T, old roster.Report, status string) *members.List {
 	t.Helper()
-	reports := map[string]roster.Node{
-		"a":   {Build: "0.5.0", LimitMessages: roster.LimitInquiries},
-		"b":   {Build: "0.6.0", LimitMessages: roster.LimitResets},
+	reports := map[string]roster.Report{
+		"a":   {Build: "0.5.0", Capability: roster.LimitInquiries},
+		"b":   {Build: "0.6.0", Capability: roster.LimitResets},
 		"old": old,
 	}
 	return testMembers(t, reports, member("a", api.MemberAlive), member("b", api.MemberAlive), member("joining", api.MemberAlive), member("old", status))

@@ -29,7 +29,7 @@ func (n *Node) serveEndpoint(url []byte) ([]byte, error) {
 			use.Weight = max(use.Weight, e.Weight)
 			use.KeepsSessions = use.KeepsSessions || e.KeepsSessions
 			use.Inflight += e.Inflight
-			if service := table.Service(e.Upstream); service != nil && service.Protocol == routetable.TCP {
+			if service := table.CompiledUpstream(e.Upstream); service != nil && service.Protocol == routetable.TCP {
 				use.TCP = true
 			}
 		}

@@ -54,7 +54,7 @@ func (n *Node) limitStatus() []api.Limit {
 	return all
 }
 
-func describeLimit(r *routetable.LimitRule) api.Limit {
+func describeLimit(r *routetable.CompiledLimit) api.Limit {
 	l := api.Limit{
 		Name:        r.Name,
 		Burst:       r.Burst,
@@ -110,7 +110,7 @@ func (n *Node) limitUse(key string) (used []api.LimitUse) {
 }
 
 // tenantIn returns the tenant that a query of the form tenant=NAME names, or nil.
-func (n *Node) tenantIn(query string) *routetable.TenantRule {
+func (n *Node) tenantIn(query string) *routetable.CompiledTenant {
 	name, namesTenant := strings.CutPrefix(query, "tenant=")
 	if !namesTenant {
 		return nil

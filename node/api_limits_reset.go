@@ -49,10 +49,10 @@ func (n *Node) ResetLimit(ctx context.Context, r api.LimitResetRequest, by strin
 // findRate returns the limit that counts the requests of the client in r, whose tenant may be nil.
 func findRate(
 	table *routetable.Table,
-	tenant *routetable.TenantRule,
+	tenant *routetable.CompiledTenant,
 	r api.LimitResetRequest,
-) (*routetable.LimitRule, error) {
-	byName := map[string]*routetable.LimitRule{}
+) (*routetable.CompiledLimit, error) {
+	byName := map[string]*routetable.CompiledLimit{}
 	for _, rule := range table.Limits() {
 		byName[rule.Name] = rule.For(tenant)
 		for _, own := range rule.OwnRates() {
@@ -61,7 +61,7 @@ func findRate(
 	}
 	for _, t := range table.Tenants() {
 		name := dataplane.TenantLimit(t.Name)
-		byName[name] = &routetable.LimitRule{Name: name, N: t.N, Per: t.Per, Spec: &routetable.Limit{}}
+		byName[name] = &routetable.CompiledLimit{Name: name, N: t.N, Per: t.Per, Spec: &routetable.Limit{}}
 	}
 	switch rule := byName[r.Limit]; {
 	case rule == nil:
@@ -79,8 +79,8 @@ func findRate(
 
 func (n *Node) keyToReset(
 	ctx context.Context,
-	rule *routetable.LimitRule,
-	tenant *routetable.TenantRule,
+	rule *routetable.CompiledLimit,
+	tenant *routetable.CompiledTenant,
 	r api.LimitResetRequest,
 ) (quota.Key, error) {
 	switch {

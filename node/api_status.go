@@ -117,7 +117,7 @@ func (n *Node) Mesh() api.Mesh {
 	return m
 }
 
-func apiNode(r roster.Node) api.Node {
+func apiNode(r roster.Report) api.Node {
 	node := api.Node{
 		Name:    r.Name,
 		Region:  r.Region,

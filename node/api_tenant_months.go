@@ -88,7 +88,7 @@ func (n *Node) resetTenantQuota(ctx context.Context, name, limit, by string) (ap
 	if limit == dataplane.TenantLimit(name) {
 		return n.ResetLimit(ctx, api.LimitResetRequest{Limit: limit}, by)
 	}
-	isWanted := func(l *routetable.LimitRule) bool { return l.Name == limit && l.CountsByTenantAlone() }
+	isWanted := func(l *routetable.CompiledLimit) bool { return l.Name == limit && l.CountsByTenantAlone() }
 	if !slices.ContainsFunc(n.routes.Table().Limits(), isWanted) {
 		return api.LimitReset{}, api.NewProblem(http.StatusNotFound,
 			"there is no limit %q that counts by tenant alone", limit)

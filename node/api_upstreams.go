@@ -25,7 +25,7 @@ func (n *Node) EndpointTraffic(ctx context.Context, mesh bool, upstreams []strin
 // upstreams returns the upstreams of the data plane with their endpoints, and what the live
 // nodes report about each.
 func (n *Node) upstreams() []api.Upstream {
-	all := make([]api.Upstream, 0, len(n.routes.Table().Services()))
+	all := make([]api.Upstream, 0, len(n.routes.Table().CompiledUpstreams()))
 	for u := range n.eachUpstream(n.regionLinks.Closed()) {
 		u.Endpoints = slices.Clone(u.Endpoints)
 		all = append(all, u)
@@ -46,7 +46,7 @@ func (n *Node) eachUpstream(closed []doctor.ClosedRegion) iter.Seq[api.Upstream]
 			for _, r := range d.Regions {
 				u.Regions = append(u.Regions, api.RegionShare(r))
 			}
-			service := table.Service(d.Upstream)
+			service := table.CompiledUpstream(d.Upstream)
 			u.TCP = service != nil && service.Protocol == routetable.TCP
 			if routed[service] {
 				u.Alone = cmp.Or(service.Spec.NoFailoverReason(), regions.NoFailoverReason(otherRegions(d), closed))
@@ -68,9 +68,9 @@ func (n *Node) eachUpstream(closed []doctor.ClosedRegion) iter.Seq[api.Upstream]
 }
 
 // routedServices returns the upstreams that a route sends requests to.
-func routedServices(table *routetable.Table) map[*routetable.Service]bool {
-	routed := make(map[*routetable.Service]bool, len(table.Services()))
-	for _, rule := range table.Rules() {
+func routedServices(table *routetable.Table) map[*routetable.CompiledUpstream]bool {
+	routed := make(map[*routetable.CompiledUpstream]bool, len(table.CompiledUpstreams()))
+	for _, rule := range table.CompiledRoutes() {
 		for _, target := range rule.Targets {
 			routed[target.Upstream] = true
 		}

@@ -29,7 +29,7 @@ func (l memberList) Peers() (all []gossip.Peer) {
 }
 
 // testMembers returns the members as node b sees them. Those with a report have sent it.
-func testMembers(t *testing.T, reports map[string]roster.Node, list ...gossip.Member) *members.List {
+func testMembers(t *testing.T, reports map[string]roster.Report, list ...gossip.Member) *members.List {
 	t.Helper()
 	m := members.New(members.Config{Mesh: memberList(list), Self: datadir.Identity{ID: "id-b", Incarnation: 1}})
 	for name, report := range maps.All(reports) {

@@ -116,7 +116,7 @@ func (fs *features) prepare(table, onTrial *routetable.Table) {
 	}
 }
 
-func (fs *features) lacks(rules []*routetable.Rule) (all []api.Mistake) {
+func (fs *features) lacks(rules []*routetable.CompiledRoute) (all []api.Mistake) {
 	for _, f := range fs.all {
 		if f.Lacks != nil {
 			all = append(all, f.Lacks(rules)...)
@@ -125,7 +125,7 @@ func (fs *features) lacks(rules []*routetable.Rule) (all []api.Mistake) {
 	return all
 }
 
-func (fs *features) missing(rule *routetable.Rule) (all []string) {
+func (fs *features) missing(rule *routetable.CompiledRoute) (all []string) {
 	for _, f := range fs.all {
 		if f.Missing == nil {
 			continue
@@ -158,7 +158,7 @@ func (fs *features) explain(host, path []byte, client netip.Addr) string {
 	return ""
 }
 
-func (fs *features) diverts(rule *routetable.Rule) bool {
+func (fs *features) diverts(rule *routetable.CompiledRoute) bool {
 	return slices.ContainsFunc(fs.all, func(f feature.Feature) bool { return f.Diverts != nil && f.Diverts(rule) })
 }
 

@@ -70,13 +70,13 @@ func mottoFeature(host *feature.Host) feature.Feature {
 	rules := prometheus.NewGauge(prometheus.GaugeOpts{Name: "motto_rules"})
 	return feature.Feature{
 		Name: "motto",
-		Build: func(*routetable.Rule) (feature.Filter, error) {
+		Build: func(*routetable.CompiledRoute) (feature.Filter, error) {
 			return feature.Func(func(*exchange.Exchange) (*feature.Response, feature.Hook) {
 				return &feature.Response{Status: 200, Body: text.Snapshot()}, nil
 			}), nil
 		},
-		Prepare: func(table, _ *routetable.Table) { rules.Set(float64(len(table.Rules()))) },
-		Lacks: func(rules []*routetable.Rule) (all []api.Mistake) {
+		Prepare: func(table, _ *routetable.Table) { rules.Set(float64(len(table.CompiledRoutes()))) },
+		Lacks: func(rules []*routetable.CompiledRoute) (all []api.Mistake) {
 			for _, r := range rules {
 				if r.Name == "impossible" {
 					all = append(all, api.Mistake{Object: r.Spec.ID().String(), Detail: "no motto fits"})

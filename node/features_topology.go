@@ -21,7 +21,7 @@ func topology(g *gateway) regiondrain.Topology {
 func (g *gateway) upstreamRegions() (all []regiondrain.Upstream) {
 	table := g.routes.Table()
 	closed := g.regionLinks.Closed()
-	mayTakeOver := func(s *routetable.Service, region string) bool {
+	mayTakeOver := func(s *routetable.CompiledUpstream, region string) bool {
 		isAllowed := s.Failover && (len(s.Regions) == 0 || slices.Contains(s.Regions, region))
 		return isAllowed && (s.Direct || regions.NoFailoverReason([]string{region}, closed) == "")
 	}
@@ -30,7 +30,7 @@ func (g *gateway) upstreamRegions() (all []regiondrain.Upstream) {
 			all = append(all, regiondrain.Upstream{Name: e.Upstream})
 		}
 		u := &all[len(all)-1]
-		service := table.Service(e.Upstream)
+		service := table.CompiledUpstream(e.Upstream)
 		if service == nil || e.Weight == 0 {
 			continue
 		}

@@ -133,7 +133,7 @@ func (g *gateway) loadStates() (err error) {
 		Alone:       self.isAlone(),
 		Now:         self.Now,
 		Unsupported: dataplane.Unsupported,
-		Lacks: func(rules []*routetable.Rule, upstreams []*routetable.Service) []api.Mistake {
+		Lacks: func(rules []*routetable.CompiledRoute, upstreams []*routetable.CompiledUpstream) []api.Mistake {
 			return g.needs.lacks(rules, upstreams)
 		},
 		Secret:        func() *quota.Secret { return g.limiter.Secret() },

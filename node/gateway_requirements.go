@@ -56,7 +56,10 @@ func (r *requirements) fillHooks(hooks *routes.Hooks) {
 }
 
 // lacks returns what this node lacks for rules and upstreams that it does not serve yet.
-func (r *requirements) lacks(rules []*routetable.Rule, upstreams []*routetable.Service) []api.Mistake {
+func (r *requirements) lacks(
+	rules []*routetable.CompiledRoute,
+	upstreams []*routetable.CompiledUpstream,
+) []api.Mistake {
 	lookup := r.self.env.Resolve
 	if lookup == nil {
 		lookup = discovery.SystemLookup
@@ -125,9 +128,9 @@ func (r *requirements) unknownListeners(routes []routetable.Route) (warnings rou
 // missingFor returns a function that lists what a rule needs and cannot have now: credentials
 // that are not loaded, what features miss, and what ownSettingsMissingFor lists. Until then the rule
 // rejects such requests.
-func (r *requirements) missingFor() func(*routetable.Rule) []string {
+func (r *requirements) missingFor() func(*routetable.CompiledRoute) []string {
 	settings := r.ownSettingsMissingFor()
-	return func(rule *routetable.Rule) []string {
+	return func(rule *routetable.CompiledRoute) []string {
 		return slices.Concat(r.credentials.MissingFor(rule), r.features.missing(rule), settings(rule))
 	}
 }
@@ -135,10 +138,10 @@ func (r *requirements) missingFor() func(*routetable.Rule) []string {
 // settingsMissingFor returns a function that lists what a rule needs and the settings of nodes
 // do not have: client certificates that this node does not ask for, or a listener that no node
 // has.
-func (r *requirements) settingsMissingFor() func(*routetable.Rule) []string {
+func (r *requirements) settingsMissingFor() func(*routetable.CompiledRoute) []string {
 	settings := r.ownSettingsMissingFor()
 	listener := r.missingListener()
-	return func(rule *routetable.Rule) []string {
+	return func(rule *routetable.CompiledRoute) []string {
 		all := settings(rule)
 		if err := listener(rule); err != nil {
 			all = append(all, err.Error())
@@ -148,11 +151,11 @@ func (r *requirements) settingsMissingFor() func(*routetable.Rule) []string {
 }
 
 // ownSettingsMissingFor returns a function that lists what a rule needs and the settings of this node do not have.
-func (r *requirements) ownSettingsMissingFor() func(*routetable.Rule) []string {
+func (r *requirements) ownSettingsMissingFor() func(*routetable.CompiledRoute) []string {
 	hasClientCAs := func(l *routetable.Listener) bool { return l.TLS != nil && len(l.TLS.CAs().Files()) > 0 }
 	asksClients := r.self.Config.Listen.AsksClients() ||
 		slices.ContainsFunc(r.routes.Store().Table().Listeners(), hasClientCAs)
-	return func(rule *routetable.Rule) (all []string) {
+	return func(rule *routetable.CompiledRoute) (all []string) {
 		for _, a := range rule.Auth {
 			if a.MTLS != nil && !asksClients {
 				all = append(all, "auth by mtls accepts no request, because this node has no listen.https.client_ca")
@@ -167,9 +170,9 @@ func (r *requirements) ownSettingsMissingFor() func(*routetable.Rule) []string {
 }
 
 // missingListener returns a function that fails for a rule whose listeners no node has.
-func (r *requirements) missingListener() func(*routetable.Rule) error {
+func (r *requirements) missingListener() func(*routetable.CompiledRoute) error {
 	known := r.members.KnownListeners(r.self.Identity.ID, r.listenerNames())
-	return func(rule *routetable.Rule) error {
+	return func(rule *routetable.CompiledRoute) error {
 		named := rule.Spec.Listeners
 		isKnown := func(name string) bool { return slices.Contains(known, name) }
 		if len(named) > 0 && !slices.ContainsFunc(named, isKnown) {

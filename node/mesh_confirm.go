@@ -75,7 +75,7 @@ func (c confirmer) ConfirmRoutes(ctx context.Context, node string, version uint6
 // a rejected message.
 func (c confirmer) isOlder(node string) bool {
 	report := c.g.members.Roster.Find(node)
-	return report != nil && report.LimitMessages < roster.LimitRegions
+	return report != nil && report.Capability < roster.LimitRegions
 }
 
 func (c confirmer) AwaitSecret(ctx context.Context, name string, o api.WaitOptions) api.Confirmations {

@@ -278,7 +278,7 @@ func dnsState(status string, phase roster.Phase) dnszone.State {
 	return dnszone.Failed
 }
 
-// formatAddresses returns the value of roster.Node.PublicAddresses.
+// formatAddresses returns the value of roster.Report.PublicAddresses.
 func formatAddresses(addresses []netip.Addr) string {
 	texts := make([]string, len(addresses))
 	for i, a := range addresses {

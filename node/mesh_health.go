@@ -41,7 +41,7 @@ type healthExchange struct {
 	plane   *dataplane.Server
 	members *members.List
 	reach   *reach.Monitor
-	self    func() roster.Node       // report of this node
+	self    func() roster.Report     // report of this node
 	trials  func() map[string]string // see dataplane.Mesh
 	revoked func() string            // names a node that must get no requests, because it is being revoked; may be nil
 
@@ -237,7 +237,7 @@ func lostRegions(all []members.Info) map[string]bool {
 
 // failoverPeer combines a node with its health report. The ID is its name, which is unique
 // among live nodes and appears in messages.
-func (x *healthExchange) failoverPeer(report roster.Node) failover.Peer {
+func (x *healthExchange) failoverPeer(report roster.Report) failover.Peer {
 	health := x.health.Of(report.ID)
 	return failover.Peer{
 		ID:          report.Name,

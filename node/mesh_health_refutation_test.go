@@ -22,11 +22,11 @@ func TestHowLongAFailedNodeStaysAGateway(t *testing.T) {
 		failed := member("a", api.MemberFailed)
 		failed.Addr = "10.0.0.1:7946"
 		failed.Failed = time.Now()
-		report := roster.Node{Region: tt.region, Listen: roster.Listen{Mesh: "10.0.0.1:7443"}}
+		report := roster.Report{Region: tt.region, Listen: roster.Listen{Mesh: "10.0.0.1:7443"}}
 		x := healthExchange{
 			health:  health.New("id-b", 1, "eu"),
-			members: testMembers(t, map[string]roster.Node{"a": report}, failed, member("b", api.MemberAlive)),
-			self:    func() roster.Node { return roster.Node{Name: "b", Region: "eu"} },
+			members: testMembers(t, map[string]roster.Report{"a": report}, failed, member("b", api.MemberAlive)),
+			self:    func() roster.Report { return roster.Report{Name: "b", Region: "eu"} },
 			trials:  func() map[string]string { return nil },
 			revoked: func() string { return tt.shunned },
 		}

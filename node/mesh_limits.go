@@ -96,7 +96,7 @@ func (g limitMesh) SendToService(member, service string, data []byte) {
 // HasServices reports whether a member knows these services. An older node would count their datagrams as rejected.
 func (g limitMesh) HasServices(member string) bool {
 	report := g.members.Roster.Find(member)
-	return report != nil && report.LimitMessages >= roster.LimitRegions
+	return report != nil && report.Capability >= roster.LimitRegions
 }
 
 // datagramServices returns the receivers of all datagrams, by service.
@@ -132,7 +132,7 @@ func (g limitMesh) Peers() (peers []books.Peer) {
 		peer := books.Peer{Name: m.Name, RTT: m.RTT, IsAlive: info.Alive()}
 		if info.Report.ID != "" {
 			peer.ID = limits.NodeID(info.Report.ID)
-			peer.IsOlder = info.Report.LimitMessages < roster.LimitLedger
+			peer.IsOlder = info.Report.Capability < roster.LimitLedger
 		}
 		peers = append(peers, peer)
 	}

@@ -71,7 +71,7 @@ func (g *gateway) newFetcher() *startup.Fetcher {
 		Alone:     g.self.isAlone(),
 		Committed: g.establishment.Changed,
 		IsReady: func(id string) bool {
-			return slices.ContainsFunc(g.members.Roster.Nodes(), func(n roster.Node) bool {
+			return slices.ContainsFunc(g.members.Roster.Nodes(), func(n roster.Report) bool {
 				return n.ID == id && n.Phase != "" && n.Phase != roster.Starting
 			})
 		},

@@ -25,6 +25,6 @@ func newTenants(g *gateway) *tenants.Store {
 }
 
 // findTenant returns the tenant with a name, or nil. As for requests, the route table wins over the stored tenants.
-func (g *gateway) findTenant(name string) *routetable.TenantRule {
+func (g *gateway) findTenant(name string) *routetable.CompiledTenant {
 	return cmp.Or(g.routes.Table().Tenant(name), g.tenants.Find(name))
 }

@@ -41,7 +41,7 @@ func TestANodeThatCannotOpenItsPortsDoesNotStoreItsRouteFile(t *testing.T) {
 	}
 	defer dir.Close()
 	routes, err := routes.Open(routes.Config{
-		Node: "a", Now: time.Now, Unsupported: func(*routetable.Rule) []string { return nil },
+		Node: "a", Now: time.Now, Unsupported: func(*routetable.CompiledRoute) []string { return nil },
 	}, dir, zerolog.Nop())
 	if err != nil {
 		t.Fatal(err)

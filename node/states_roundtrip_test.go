@@ -379,7 +379,7 @@ func writeReport(t *rapid.T, node testNode, state saved.RowState) {
 		reports.Delete(all[0].ID)
 		return
 	}
-	reports.SetSelf(roster.Node{ID: node.id, Incarnation: 1, Name: node.name, Weight: anyValue.Draw(t, "weight")})
+	reports.SetSelf(roster.Report{ID: node.id, Incarnation: 1, Name: node.name, Weight: anyValue.Draw(t, "weight")})
 }
 
 func writeHealth(t *rapid.T, _ testNode, state saved.RowState) {

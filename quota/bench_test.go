@@ -14,19 +14,19 @@ import (
 const manyKeys = 100_000
 
 // singleNode returns the engine of a node without a mesh, and asks for n keys.
-func singleNode(n int, l *quota.Limit) (*quota.Engine, []quota.Ask) {
+func singleNode(n int, l *quota.Limit) (*quota.Engine, []quota.Cost) {
 	e := quota.New(0, quota.Config{Self: 1})
 	e.Configure(0, []*quota.Limit{l})
 	var secret quota.Secret
-	asks := make([]quota.Ask, n)
+	asks := make([]quota.Cost, n)
 	for i := range asks {
-		asks[i] = quota.Ask{Limit: l, Key: secret.Key(l, binary.BigEndian.AppendUint32(nil, uint32(i)))}
+		asks[i] = quota.Cost{Limit: l, Key: secret.Key(l, binary.BigEndian.AppendUint32(nil, uint32(i)))}
 	}
 	return e, asks
 }
 
 // warmUp uses every key until the engine has leases for it.
-func warmUp(e *quota.Engine, asks []quota.Ask) (now time.Duration) {
+func warmUp(e *quota.Engine, asks []quota.Cost) (now time.Duration) {
 	var out quota.Output
 	for range 3 {
 		for i := range asks {
@@ -74,7 +74,7 @@ func BenchmarkTake(b *testing.B) {
 			b.ResetTimer()
 			b.RunParallel(func(pb *testing.PB) {
 				r := rand.New(rand.NewPCG(seed.Add(1), 1))
-				ask := []quota.Ask{{Limit: bench.limit}}
+				ask := []quota.Cost{{Limit: bench.limit}}
 				for pb.Next() {
 					ask[0].Key = keys[r.IntN(len(keys))] // copied, as in a real request: not read from asks, which would cost a cache miss
 					e.Take(start+time.Since(began), ask)

@@ -87,17 +87,17 @@ func (s *scenario) repeat(gap time.Duration, times int, do func()) {
 	s.after(gap, func() { s.repeat(gap, times-1, do) })
 }
 
-func (c *keyUser) ask() quota.Ask {
-	a := quota.Ask{Limit: c.limits[slices.Index(limitKinds, c.kind)], Key: c.key}
+func (c *keyUser) ask() quota.Cost {
+	a := quota.Cost{Limit: c.limits[slices.Index(limitKinds, c.kind)], Key: c.key}
 	if c.kind.reservation > 0 {
-		a.Cost = c.kind.reservation
+		a.Amount = c.kind.reservation
 		a.Charge = quota.ChargeReservation
 	}
 	return a
 }
 
 func (c *keyUser) release(p *process) {
-	if p.engine.Release([]quota.Ask{c.ask()}) {
+	if p.engine.Release([]quota.Cost{c.ask()}) {
 		c.wake(p, c.now)
 	}
 }
@@ -254,7 +254,7 @@ func (c *keyUser) spendAroundEvent() {
 func (c *keyUser) settle(p *process, cost int64) {
 	a := c.ask()
 	if c.kind.reservation > 0 {
-		a.Cost = cost - c.kind.reservation
+		a.Amount = cost - c.kind.reservation
 		a.Charge = quota.ChargeCallAlways
 		c.take(p, a, func(bool) {})
 	}

@@ -366,14 +366,14 @@ func (c *cluster) anyNode() *process {
 	}
 }
 
-func (c *cluster) take(p *process, a quota.Ask, answer func(allowed bool)) {
+func (c *cluster) take(p *process, a quota.Cost, answer func(allowed bool)) {
 	done := func(allowed bool) {
 		if a.Limit.Monthly && (allowed || a.Charge == quota.ChargeCallAlways) {
 			c.count(p, a)
 		}
 		answer(allowed)
 	}
-	d := p.engine.Take(c.now, []quota.Ask{a})
+	d := p.engine.Take(c.now, []quota.Cost{a})
 	if d.Flush {
 		c.wake(p, c.now)
 	}

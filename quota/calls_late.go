@@ -13,7 +13,7 @@ import (
 type lateCall struct {
 	ticket Ticket
 	home   *peers.Peer
-	ask    Ask
+	ask    Cost
 	excess int64 // tokens that count twice if the home charges the call; negative for a refund
 }
 
@@ -21,7 +21,7 @@ type lateCall struct {
 func (e *Engine) expectLateAnswer(w *waiter, charged int64) {
 	late := lateCall{ticket: w.ticket, home: w.asked, ask: w.asks[0], excess: charged}
 	if late.ask.isFreeIfDenied() { // the request was either rejected or charged here
-		late.excess = late.ask.Cost
+		late.excess = late.ask.Amount
 	}
 	if late.excess != 0 {
 		e.lateCalls = append(e.lateCalls[max(0, len(e.lateCalls)+1-maxWaiters):], late)
@@ -65,7 +65,7 @@ func (e *Engine) returnCredit(now time.Duration, en *entry, from *peers.Peer) {
 	if en.credit == 0 || en.limit.longestWait() == 0 || from != e.homes.members.homeOf(en.key) {
 		return
 	}
-	refund := Ask{Limit: en.limit, Key: en.key, Cost: -int64(en.credit), Charge: ChargeCallAlways}
+	refund := Cost{Limit: en.limit, Key: en.key, Amount: -int64(en.credit), Charge: ChargeCallAlways}
 	if en.calls() == nil {
 		if !en.limit.returnsCredit() || en.isLeased {
 			return

@@ -42,7 +42,7 @@ func (c *callState) countPlainCall(now time.Duration) (isHot bool) {
 
 // call is Take for calls. The home of the key decides, so the answer is the same at every node. Leases
 // serve the plain calls of a hot key at a large limit, and all calls while the home cannot be asked.
-func (e *Engine) call(now time.Duration, ask Ask) Decision {
+func (e *Engine) call(now time.Duration, ask Cost) Decision {
 	members := e.membership.Load()
 	en, first := e.lockForCall(now, ask, members)
 	d, decided := en.decideCall(now, &ask)
@@ -61,9 +61,9 @@ func (e *Engine) call(now time.Duration, ask Ask) Decision {
 }
 
 // lockForCall returns the locked entry of ask. first reports whether this is its first call.
-func (e *Engine) lockForCall(now time.Duration, ask Ask, members *membership) (en *entry, first bool) {
+func (e *Engine) lockForCall(now time.Duration, ask Cost, members *membership) (en *entry, first bool) {
 	var room [1]lockedAsk
-	en = e.table.lockEntries(now, []Ask{ask}, members, room[:0])[0].entry
+	en = e.table.lockEntries(now, []Cost{ask}, members, room[:0])[0].entry
 	first = en.calls() == nil
 	if first {
 		en.extend().calls = new(callState)
@@ -72,12 +72,12 @@ func (e *Engine) lockForCall(now time.Duration, ask Ask, members *membership) (e
 }
 
 // decideCall decides on the calls that need neither the home nor a lease.
-func (e *entry) decideCall(now time.Duration, ask *Ask) (d Decision, decided bool) {
+func (e *entry) decideCall(now time.Duration, ask *Cost) (d Decision, decided bool) {
 	e.requests.add(now)
 	switch l := e.limit; {
 	case l.Local:
 		c := e.calls()
-		answer, taken := answerCall(now, l, &e.bucket, l.Burst, &c.overdraft, ask.Cost, ask.isFreeIfDenied())
+		answer, taken := answerCall(now, l, &e.bucket, l.Burst, &c.overdraft, ask.Amount, ask.isFreeIfDenied())
 		if l.Reserves {
 			call := ask.asCall()
 			c.open.apply(now, &call, &answer, e.bucket.tokens-c.overdraft.at(now))
@@ -123,7 +123,7 @@ func decisionOf(l *Limit, a *wire.Answer) Decision {
 
 // askHome has the home of the key decide on a call. If the home is another node or holds the call, the verdict is Wait.
 // ok is false if the home cannot be asked.
-func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
+func (e *Engine) askHome(now time.Duration, ask Cost) (d Decision, ok bool) {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
 	members := e.membership.Load()
@@ -164,9 +164,9 @@ func (e *Engine) askHome(now time.Duration, ask Ask) (d Decision, ok bool) {
 
 // sendCall sends a call, and returns the waiter for its answer. A call to this node itself is held for the next Poll.
 // waitMu is locked.
-func (e *Engine) sendCall(now time.Duration, ask Ask, home *peers.Peer) *waiter {
+func (e *Engine) sendCall(now time.Duration, ask Cost, home *peers.Peer) *waiter {
 	wait := ask.Limit.longestWait()
-	w := e.waitQueue.add(now, now+min(wait, minCallGap), 0, []Ask{ask})
+	w := e.waitQueue.add(now, now+min(wait, minCallGap), 0, []Cost{ask})
 	w.latest = now + wait
 	w.asked = home
 	w.askedAt = now
@@ -181,8 +181,8 @@ func (e *Engine) sendCall(now time.Duration, ask Ask, home *peers.Peer) *waiter 
 }
 
 // asCall returns the message for a call, without its ID.
-func (a *Ask) asCall() wire.Call {
-	return wire.Call{Key: uint64(a.Key), Limit: uint64(a.Limit.id()), Cost: a.Cost, Plain: a.isFreeIfDenied()}
+func (a *Cost) asCall() wire.Call {
+	return wire.Call{Key: uint64(a.Key), Limit: uint64(a.Limit.id()), Cost: a.Amount, Plain: a.isFreeIfDenied()}
 }
 
 // askNewHome sends a declined call to the new home of its key. It returns false if the key has not moved, or if that
@@ -262,7 +262,7 @@ func (e *Engine) receiveAnswer(now time.Duration, from *peers.Peer, answer *wire
 	case isMoveNotice(answer) && ask.Limit.needsCount(true):
 		w.isDeclined = true
 		return
-	case ask.Charge == ChargeReservation && float64(ask.Cost) > e.homes.mostUnused(now, ask.Key, ask.Limit):
+	case ask.Charge == ChargeReservation && float64(ask.Amount) > e.homes.mostUnused(now, ask.Key, ask.Limit):
 		// The estimate for a key without recent requests would be a full pool.
 		d = decisionOf(ask.Limit, &wire.Answer{RetryAfter: time.Second})
 	default:
@@ -274,7 +274,7 @@ func (e *Engine) receiveAnswer(now time.Duration, from *peers.Peer, answer *wire
 }
 
 // applyAnswer notes what the answer of a home says about the pool, and returns the decision.
-func (e *Engine) applyAnswer(now time.Duration, ask Ask, home *peers.Peer, answer *wire.Answer) Decision {
+func (e *Engine) applyAnswer(now time.Duration, ask Cost, home *peers.Peer, answer *wire.Answer) Decision {
 	members := e.membership.Load()
 	en, _ := e.lockForCall(now, ask, members)
 	defer en.mu.Unlock()
@@ -285,13 +285,13 @@ func (e *Engine) applyAnswer(now time.Duration, ask Ask, home *peers.Peer, answe
 		en.homeNode = home
 		en.rate = 0
 	}
-	c.demand.add(now, max(0, ask.Cost), members.period)
+	c.demand.add(now, max(0, ask.Amount), members.period)
 	c.demand.estimate(now)
 	// A rejection is remembered only briefly, because a refund may arrive at another node.
 	c.nextToken = now + answer.NextToken
 	c.rejectUntil = now + min(answer.NextToken, members.period)
 	if answer.Allowed {
-		c.admitted += max(0, ask.Cost)
+		c.admitted += max(0, ask.Amount)
 	}
 	if !answer.Allowed || !en.isLeased { // the initial tokens were a guess that the pool is full
 		en.bucket.tokens = min(en.bucket.tokens, float64(answer.Remaining)/float64(members.Known))
@@ -302,15 +302,15 @@ func (e *Engine) applyAnswer(now time.Duration, ask Ask, home *peers.Peer, answe
 }
 
 // callByLease decides on a call as on any other request, by the lease of this node.
-func (e *Engine) callByLease(now time.Duration, ask Ask) Decision {
+func (e *Engine) callByLease(now time.Duration, ask Cost) Decision {
 	en, _ := e.lockForCall(now, ask, e.membership.Load())
 	overdrawn := en.calls().overdraft.at(now)
-	isCovered := overdrawn == 0 || float64(en.remaining())-overdrawn >= float64(ask.Cost)
+	isCovered := overdrawn == 0 || float64(en.remaining())-overdrawn >= float64(ask.Amount)
 	en.mu.Unlock()
-	if ask.Cost < 1 || !isCovered {
+	if ask.Amount < 1 || !isCovered {
 		return e.callByEstimate(now, ask)
 	}
-	d := e.take(now, []Ask{ask})
+	d := e.take(now, []Cost{ask})
 	if d.Verdict == Deny && !ask.isFreeIfDenied() {
 		return e.callByEstimate(now, ask)
 	}
@@ -319,13 +319,13 @@ func (e *Engine) callByLease(now time.Duration, ask Ask) Decision {
 
 // callByEstimate decides on a call that neither the home nor a lease has covered. It goes by what
 // the pool last had. What it charges reaches the home with the next report.
-func (e *Engine) callByEstimate(now time.Duration, ask Ask) Decision {
+func (e *Engine) callByEstimate(now time.Duration, ask Cost) Decision {
 	d, _ := e.chargeByEstimate(now, ask)
 	return d
 }
 
 // chargeByEstimate is callByEstimate, and also returns the tokens that it has charged. They are negative for a refund.
-func (e *Engine) chargeByEstimate(now time.Duration, ask Ask) (d Decision, charged int64) {
+func (e *Engine) chargeByEstimate(now time.Duration, ask Cost) (d Decision, charged int64) {
 	members := e.membership.Load()
 	en, _ := e.lockForCall(now, ask, members)
 	defer en.mu.Unlock()
@@ -333,11 +333,11 @@ func (e *Engine) chargeByEstimate(now time.Duration, ask Ask) (d Decision, charg
 	left := float64(en.remaining())
 	// In a partition every side would go by the same estimate, so there only leases admit a cost.
 	isTrusted := now >= en.denyUntil
-	if isTrusted && ask.Cost != 0 {
+	if isTrusted && ask.Amount != 0 {
 		isTrusted = !en.homeUnreachable(now) && members.FractionInForce(now) == 1
 	}
-	isTrusted = isTrusted && !en.exceedsShare(ask.Cost, members)
-	allowed, taken := o.decide(now, en.limit, left, ask.Cost, ask.isFreeIfDenied())
+	isTrusted = isTrusted && !en.exceedsShare(ask.Amount, members)
+	allowed, taken := o.decide(now, en.limit, left, ask.Amount, ask.isFreeIfDenied())
 	switch {
 	case taken > 0:
 		en.spend(int64(taken))
@@ -345,16 +345,16 @@ func (e *Engine) chargeByEstimate(now time.Duration, ask Ask) (d Decision, charg
 		en.refund(int64(-taken))
 	}
 	isCovered := allowed && isTrusted
-	if ask.Cost >= 0 && !en.failsOpen(now, members) && (!isCovered || left < 1) {
+	if ask.Amount >= 0 && !en.failsOpen(now, members) && (!isCovered || left < 1) {
 		d.Verdict = Deny
 	}
 	en.lastRequest = now
 	en.demand.add(now, 1, members.period) // keeps the reports going, and with them the estimate
 	en.requestReport(now, members.period)
 	d.Flush = e.notify(en, now, members.period)
-	en.describe(&d, now, max(0, ask.Cost), members)
+	en.describe(&d, now, max(0, ask.Amount), members)
 	if d.Verdict == Deny {
-		d.RetryAfter = max(d.RetryAfter, o.timeUntil(now, en.limit, left-taken, ask.Cost))
+		d.RetryAfter = max(d.RetryAfter, o.timeUntil(now, en.limit, left-taken, ask.Amount))
 	}
 	return d, int64(taken)
 }

@@ -44,7 +44,7 @@ func (o *overdraft) matters(now time.Duration) bool { return o.at(now) > 0 || no
 
 // decide decides on a call, given the tokens in the bucket of l. It returns how many tokens the
 // caller must take out of the bucket. A negative cost is a refund, and then taken is negative too.
-// isPlain is as Ask.isFreeIfDenied reports it.
+// isPlain is as Cost.isFreeIfDenied reports it.
 func (o *overdraft) decide(
 	now time.Duration,
 	l *Limit,

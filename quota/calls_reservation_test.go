@@ -11,9 +11,9 @@ import (
 )
 
 // charge sends a cost to a node, and returns the decision as soon as there is one.
-func (m *mesh) charge(node int, a quota.Ask, how quota.Charge, cost int64) quota.Decision {
+func (m *mesh) charge(node int, a quota.Cost, how quota.Charge, cost int64) quota.Decision {
 	a.Charge = how
-	a.Cost = cost
+	a.Amount = cost
 	d := m.take(node, a)
 	for ticket, decided := d.Ticket, d.Verdict != quota.Wait; !decided; d, decided = m.answer(node, ticket) {
 		m.step()
@@ -48,13 +48,13 @@ func TestARefundSurvivesARestart(t *testing.T) {
 	wall := time.Unix(1_800_000_000, 0)
 	before := lonely(l, 1, 1)
 	after := lonely(l, 1, 2)
-	for _, step := range []quota.Ask{{Cost: 900, Charge: quota.ChargeReservation}, {Cost: -800, Charge: quota.ChargeCallAlways}} {
-		before.Take(0, []quota.Ask{{Limit: l, Key: a.Key, Cost: step.Cost, Charge: step.Charge}})
+	for _, step := range []quota.Cost{{Amount: 900, Charge: quota.ChargeReservation}, {Amount: -800, Charge: quota.ChargeCallAlways}} {
+		before.Take(0, []quota.Cost{{Limit: l, Key: a.Key, Amount: step.Amount, Charge: step.Charge}})
 		for _, r := range before.NewRecords(0, wall, nil) {
 			after.MergeRecord(0, wall, r)
 		}
 	}
-	d := after.Take(0, []quota.Ask{{Limit: l, Key: a.Key, Cost: 1, Charge: quota.ChargeReservation}})
+	d := after.Take(0, []quota.Cost{{Limit: l, Key: a.Key, Amount: 1, Charge: quota.ChargeReservation}})
 	if d.Remaining != 899 {
 		t.Errorf("%d tokens are left after the restart, want 899", d.Remaining)
 	}
@@ -97,7 +97,7 @@ func TestAReservationFollowsItsKeyWhenTheHomeLeaves(t *testing.T) {
 }
 
 // overdraw charges 1,500 tokens to a limit of 1,000. A reservation of 300 among them is still open.
-func (m *mesh) overdraw(node int, a quota.Ask) {
+func (m *mesh) overdraw(node int, a quota.Cost) {
 	m.charge(node, a, quota.ChargeReservation, 300)
 	m.charge(node, a, quota.ChargeCallAlways, 1200)
 }
@@ -142,12 +142,12 @@ func TestAnOverdraftSurvivesARestart(t *testing.T) {
 	before := lonely(l, 1, 1)
 	after := lonely(l, 1, 2)
 	for _, cost := range []int64{1100, 400} {
-		before.Take(0, []quota.Ask{{Limit: l, Key: a.Key, Cost: cost, Charge: quota.ChargeCallAlways}})
+		before.Take(0, []quota.Cost{{Limit: l, Key: a.Key, Amount: cost, Charge: quota.ChargeCallAlways}})
 		for _, r := range before.NewRecords(0, wall, nil) {
 			after.MergeRecord(0, wall, r)
 		}
 	}
-	reservation := []quota.Ask{{Limit: l, Key: a.Key, Cost: 1, Charge: quota.ChargeReservation}}
+	reservation := []quota.Cost{{Limit: l, Key: a.Key, Amount: 1, Charge: quota.ChargeReservation}}
 	for _, step := range []struct {
 		at   time.Duration
 		want quota.Verdict
@@ -179,7 +179,7 @@ func TestAReservationIsAdmittedAndChargedOnceWhenDatagramsAreLost(t *testing.T) 
 	for k := range 300 {
 		a := ask(l, strconv.Itoa(k))
 		a.Charge = quota.ChargeReservation
-		a.Cost = 1900
+		a.Amount = 1900
 		for i := range 4 {
 			if got := m.acquire(i, a); got != (i < 3) {
 				t.Errorf("key %d: reservation %d of 1,900 tokens is admitted: %v", k, i+1, got)
@@ -195,7 +195,7 @@ func TestOneReservationIsAdmittedWhileTheHomeDoesNotAnswer(t *testing.T) {
 	node := m.notHome(a)
 	m.cut = func(int, int) bool { return true }
 	a.Charge = quota.ChargeReservation
-	a.Cost = 1000
+	a.Amount = 1000
 	if got := m.send(node, a, 5, 300*ms); got != 1 {
 		t.Errorf("%d reservations are admitted, want 1", got)
 	}
@@ -209,7 +209,7 @@ func TestUnusedKeysGetAReservationWhileTheirHomeIsPaused(t *testing.T) {
 	for k := range 80 {
 		a := ask(l, strconv.Itoa(k))
 		a.Charge = quota.ChargeReservation
-		a.Cost = 5000
+		a.Amount = 5000
 		if !m.acquire(0, a) {
 			t.Errorf("key %d: the first reservation is rejected", k)
 		}

@@ -11,8 +11,8 @@ import (
 )
 
 // call sends a call to a node, and returns the decision as soon as there is one.
-func (m *mesh) call(node int, a quota.Ask, cost int64) quota.Decision {
-	a.Charge, a.Cost = quota.ChargeCall, cost
+func (m *mesh) call(node int, a quota.Cost, cost int64) quota.Decision {
+	a.Charge, a.Amount = quota.ChargeCall, cost
 	d := m.take(node, a)
 	for ticket, decided := d.Ticket, d.Verdict != quota.Wait; !decided; d, decided = m.answer(node, ticket) {
 		m.step()
@@ -95,7 +95,7 @@ func TestAChargeBeyondALargeLimitEndsItsLeases(t *testing.T) {
 	m := newMesh(t, 3, l)
 	a := ask(l, "acme")
 	plain := a
-	plain.Charge, plain.Cost = quota.ChargeCall, 1
+	plain.Charge, plain.Amount = quota.ChargeCall, 1
 	m.load(time.Second, each(500), plain) // enough calls for leases
 	m.call(1, a, 100_000)
 	m.run(200 * ms)
@@ -112,7 +112,7 @@ func TestARepeatedCallIsChargedOnce(t *testing.T) {
 	m := newMesh(t, 3, l)
 	a := ask(l, "acme")
 	node := m.notHome(a)
-	a.Charge, a.Cost = quota.ChargeCall, 30
+	a.Charge, a.Amount = quota.ChargeCall, 30
 	if d := m.take(node, a); d.Verdict != quota.Wait {
 		t.Fatalf("%v without asking the home", d.Verdict)
 	}
@@ -153,7 +153,7 @@ func TestAFloodOfCallsGetsTheRateOfTheLimit(t *testing.T) {
 		l := rate("l", 50, 50)
 		m := newMesh(t, 3, l)
 		a := ask(l, "acme")
-		m.loss, a.Charge, a.Cost = loss, quota.ChargeCall, 1
+		m.loss, a.Charge, a.Amount = loss, quota.ChargeCall, 1
 		const want = 50 + 10*50
 		if got := len(m.load(10*time.Second, each(1000), a)); got < want*8/10 || got > want*11/10 {
 			t.Errorf("with a loss of %v: %d calls are allowed, want about %d", loss, got, want)
@@ -177,7 +177,7 @@ func TestALargeLimitWithManyCallsIsDecidedByLeases(t *testing.T) {
 	l := rate("l", 1000, 1000)
 	m := newMesh(t, 3, l)
 	a := ask(l, "acme")
-	a.Charge, a.Cost = quota.ChargeCall, 1
+	a.Charge, a.Amount = quota.ChargeCall, 1
 	const want = 1000 + 5*1000
 	if got := len(m.load(5*time.Second, each(1000), a)); got < want*9/10 || got > want*11/10 {
 		t.Errorf("%d calls are allowed, want about %d", got, want)
@@ -210,14 +210,14 @@ func TestAFloodOfCallsLeavesAHomeRoomForOtherLimits(t *testing.T) {
 	m := newMesh(t, 8, flooded, other)
 	call := ask(flooded, "acme")
 	home := m.home(call)
-	var requests []quota.Ask // the first request of a key of such a small limit needs its home
+	var requests []quota.Cost // the first request of a key of such a small limit needs its home
 	for i := 0; len(requests) < 5; i++ {
 		if a := ask(other, fmt.Sprint(i)); m.home(a) == home {
-			a.Cost = 5
+			a.Amount = 5
 			requests = append(requests, a)
 		}
 	}
-	call.Charge, call.Cost = quota.ChargeCall, 2
+	call.Charge, call.Amount = quota.ChargeCall, 2
 	m.load(time.Second, each(4000), call)
 	for _, a := range requests {
 		node := (home + 1) % len(m.engines)
@@ -248,7 +248,7 @@ func TestAskingFirstAndChargingLaterGetsTheRateOfTheLimit(t *testing.T) {
 			m := newMesh(t, 3, l)
 			a, used := ask(l, "acme"), int64(0)
 			charge := a
-			charge.Charge, charge.Cost = test.charge, test.after
+			charge.Charge, charge.Amount = test.charge, test.after
 			for end := m.now + 30*time.Second; m.now < end; m.run(50 * ms) {
 				admitted := 0
 				for range test.concurrent {

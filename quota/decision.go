@@ -24,16 +24,16 @@ func (v Verdict) String() string {
 	}
 }
 
-// An Ask is one limit that a request must pass, and what it costs there.
-type Ask struct {
+// An Cost is one limit that a request must pass, and what it costs there.
+type Cost struct {
 	Limit  *Limit
 	Key    Key
-	Cost   int64 // tokens or slots; below 1 counts as 1, except for a call
+	Amount int64 // tokens or slots; below 1 counts as 1, except for a call
 	Charge Charge
 }
 
-// Charge says when the cost of an Ask is charged. Modes other than ChargeIfLeft apply only to rate
-// limits, and must be the only Ask passed to Take.
+// Charge says when the amount of a Cost is charged. Modes other than ChargeIfLeft apply only to rate
+// limits, and must be the only Cost passed to Take.
 type Charge uint8
 
 // The ways to charge.
@@ -61,18 +61,18 @@ const (
 	ChargeReservation
 )
 
-func (a *Ask) isCall() bool {
+func (a *Cost) isCall() bool {
 	return a.Charge == ChargeCall || a.Charge == ChargeCallAlways || a.Charge == ChargeReservation
 }
 
 // isFreeIfDenied reports whether a is a call that is only charged if it is allowed.
-func (a *Ask) isFreeIfDenied() bool { return a.isPlainCall() || a.Charge == ChargeReservation }
+func (a *Cost) isFreeIfDenied() bool { return a.isPlainCall() || a.Charge == ChargeReservation }
 
 // isPlainCall reports whether a is a call that behaves like an ordinary request: it costs 1, and is
 // free if it is denied.
-func (a *Ask) isPlainCall() bool { return a.Charge == ChargeCall && a.Cost == 1 }
+func (a *Cost) isPlainCall() bool { return a.Charge == ChargeCall && a.Amount == 1 }
 
-func (a *Ask) cost() int64 { return max(1, a.Cost) }
+func (a *Cost) cost() int64 { return max(1, a.Amount) }
 
 // MaxAsks is the most limits that can apply to one request.
 const MaxAsks = 8

@@ -120,7 +120,7 @@ func TestUnansweredNodeUsesOnlyItsPart(t *testing.T) {
 		e.SetMembers(0, others)
 		secret := quota.Secret{}
 		subject := rapid.SliceOf(rapid.Byte()).Draw(rt, "subject")
-		a := []quota.Ask{{Limit: l, Key: secret.Key(l, subject)}}
+		a := []quota.Cost{{Limit: l, Key: secret.Key(l, subject)}}
 		if finder := (&mesh{engines: make([]*quota.Engine, n)}); finder.home(a[0]) == 0 {
 			return // this node is the home
 		}
@@ -233,7 +233,7 @@ func TestNothingIsChargedUnlessAllLimitsAllow(t *testing.T) {
 	wide.Hold, narrow.Hold = 0, 0
 	e, _ := singleNode(1, wide)
 	e.Configure(0, []*quota.Limit{wide, narrow})
-	asks := []quota.Ask{ask(wide, "acme"), ask(narrow, "acme")}
+	asks := []quota.Cost{ask(wide, "acme"), ask(narrow, "acme")}
 	allowed := 0
 	for range 50 {
 		if d := e.Take(0, asks); d.Verdict == quota.Allow {
@@ -259,11 +259,11 @@ func TestDecisionMarksTheFirstRequestOfAKey(t *testing.T) {
 	l := rate("l", 100, 10)
 	e, _ := singleNode(1, l)
 	for i, want := range []bool{true, false, false} {
-		if d := e.Take(0, []quota.Ask{ask(l, "acme")}); d.First != want || d.Verdict != quota.Allow {
+		if d := e.Take(0, []quota.Cost{ask(l, "acme")}); d.First != want || d.Verdict != quota.Allow {
 			t.Errorf("request %d: %+v, want first %v", i, d, want)
 		}
 	}
-	if d := e.Take(0, []quota.Ask{ask(l, "globex")}); !d.First {
+	if d := e.Take(0, []quota.Cost{ask(l, "globex")}); !d.First {
 		t.Errorf("another's first: %+v", d)
 	}
 }
@@ -307,7 +307,7 @@ func TestRemainingIncludesUnreportedUse(t *testing.T) {
 func TestTwoAsksOfOneKeyChargeItTwice(t *testing.T) {
 	l := rate("l", 1, 10)
 	e, asks := singleNode(1, l)
-	twice := []quota.Ask{asks[0], asks[0]}
+	twice := []quota.Cost{asks[0], asks[0]}
 	for i := range 6 {
 		want := quota.Allow
 		if i == 5 {
@@ -588,14 +588,14 @@ func TestFloodOfNewKeysEvictsNoActiveKey(t *testing.T) {
 	e := quota.New(0, quota.Config{Self: 1, MaxKeys: 64, Shards: 1})
 	e.Configure(0, []*quota.Limit{l})
 	var out quota.Output
-	acme, secret := []quota.Ask{ask(l, "acme")}, quota.Secret{}
+	acme, secret := []quota.Cost{ask(l, "acme")}, quota.Secret{}
 	admitted := 0
 	for now := time.Duration(0); now < 4*time.Second; now += ms {
 		if e.Take(now, acme).Verdict == quota.Allow {
 			admitted++
 		}
 		for j := range 5 {
-			flood := []quota.Ask{{Limit: l, Key: secret.Key(l, []byte{byte(now / ms), byte(now / ms >> 8), byte(j)})}}
+			flood := []quota.Cost{{Limit: l, Key: secret.Key(l, []byte{byte(now / ms), byte(now / ms >> 8), byte(j)})}}
 			e.Take(now, flood)
 		}
 		e.Poll(now, &out)

@@ -14,7 +14,7 @@ const probeTime = 3500 * ms
 
 // overloadDuringCut separates some nodes from the others, and sends twice the limit to each side. A node learns of
 // the cut only by its probes. It returns when the requests were admitted.
-func (m *mesh) overloadDuringCut(d time.Duration, side []int, a quota.Ask) (admitted []time.Duration) {
+func (m *mesh) overloadDuringCut(d time.Duration, side []int, a quota.Cost) (admitted []time.Duration) {
 	m.cut = func(from, to int) bool { return slices.Contains(side, from) != slices.Contains(side, to) }
 	probedAt := map[int]time.Duration{}
 	m.afterStep = func() {

@@ -105,7 +105,7 @@ func (m *mesh) members(i int, state func(j int) quota.MemberState) {
 	m.engines[i].SetMembers(m.now+m.offset[i], all)
 }
 
-func (m *mesh) take(i int, asks ...quota.Ask) quota.Decision {
+func (m *mesh) take(i int, asks ...quota.Cost) quota.Decision {
 	d := m.engines[i].Take(m.now+m.offset[i], asks)
 	if d.Flush {
 		m.poll(i)
@@ -172,7 +172,7 @@ func (m *mesh) run(d time.Duration) {
 
 // load sends requests at the given rates to all nodes for d. It returns when each
 // admitted one was admitted, at once or after waiting.
-func (m *mesh) load(d time.Duration, perSecond func(i int) float64, asks ...quota.Ask) (admitted []time.Duration) {
+func (m *mesh) load(d time.Duration, perSecond func(i int) float64, asks ...quota.Cost) (admitted []time.Duration) {
 	type held struct {
 		node   int
 		ticket quota.Ticket
@@ -219,20 +219,20 @@ func rate(name string, perSecond, burst float64) *quota.Limit {
 	return &quota.Limit{Name: name, Rate: perSecond, Burst: burst, Hold: quota.HoldAuto, Isolated: 0.5}
 }
 
-func ask(l *quota.Limit, subject string) quota.Ask {
+func ask(l *quota.Limit, subject string) quota.Cost {
 	secret := quota.Secret{1, 2, 3}
-	return quota.Ask{Limit: l, Key: secret.KeyAt(l, []byte(subject), time.Unix(1e9, 0))}
+	return quota.Cost{Limit: l, Key: secret.KeyAt(l, []byte(subject), time.Unix(1e9, 0))}
 }
 
 // home finds the home of a, which is where the first node sends its reports.
-func (m *mesh) home(a quota.Ask) int {
+func (m *mesh) home(a quota.Cost) int {
 	var all []quota.Member
 	for i := range m.engines {
 		all = append(all, quota.Member{ID: quota.NodeID(i + 1)})
 	}
 	probe := quota.New(0, quota.Config{Self: 1, Shards: 1})
 	probe.SetMembers(0, all)
-	probe.Take(0, []quota.Ask{{Limit: rate("probe", 1, 1), Key: a.Key}})
+	probe.Take(0, []quota.Cost{{Limit: rate("probe", 1, 1), Key: a.Key}})
 	var out quota.Output
 	probe.Poll(0, &out)
 	if len(out.Datagrams) == 0 {
@@ -242,17 +242,17 @@ func (m *mesh) home(a quota.Ask) int {
 }
 
 // notHome returns a node that is not the home of a.
-func (m *mesh) notHome(a quota.Ask) int { return (m.home(a) + 1) % len(m.engines) }
+func (m *mesh) notHome(a quota.Cost) int { return (m.home(a) + 1) % len(m.engines) }
 
 func newRand(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 7)) }
 
 // send sends requests at node i with a gap between them, and returns how many were admitted, also after a wait.
-func (m *mesh) send(i int, a quota.Ask, requests int, gap time.Duration) (admitted int) {
+func (m *mesh) send(i int, a quota.Cost, requests int, gap time.Duration) (admitted int) {
 	return m.sendAt(func(int) int { return i }, a, requests, gap)
 }
 
 // sendAt is like send, but nodeFor chooses the node for each request.
-func (m *mesh) sendAt(nodeFor func(request int) int, a quota.Ask, requests int, gap time.Duration) (admitted int) {
+func (m *mesh) sendAt(nodeFor func(request int) int, a quota.Cost, requests int, gap time.Duration) (admitted int) {
 	tickets := map[int]quota.Ticket{}
 	for request := range requests {
 		d := m.take(nodeFor(request), a)

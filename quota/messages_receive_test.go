@@ -25,7 +25,7 @@ func FuzzReceive(f *testing.F) {
 		var out Output
 		now := time.Duration(0)
 		for range 3 {
-			e.Take(now, []Ask{{Limit: l, Key: 1}, {Limit: s, Key: 2}})
+			e.Take(now, []Cost{{Limit: l, Key: 1}, {Limit: s, Key: 2}})
 			now += time.Duration(after) * time.Millisecond
 			_ = e.Receive(now, data)
 			e.Poll(now, &out)

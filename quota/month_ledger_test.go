@@ -58,16 +58,16 @@ func (f *fakeLedger) exchange(p *process, age time.Duration) {
 }
 
 // count does what the data plane does for an allowed ask of a monthly quota.
-func (c *cluster) count(p *process, a quota.Ask) {
-	amount := max(1, a.Cost)
+func (c *cluster) count(p *process, a quota.Cost) {
+	amount := max(1, a.Amount)
 	switch a.Charge {
 	case quota.ChargeBack:
 		amount = -amount
 	case quota.ChargeReservation:
-		p.reserved[a.Key] = append(p.reserved[a.Key], a.Cost)
+		p.reserved[a.Key] = append(p.reserved[a.Key], a.Amount)
 		return
 	case quota.ChargeCallAlways:
-		amount = a.Cost
+		amount = a.Amount
 		if open := p.reserved[a.Key]; len(open) > 0 {
 			amount += open[0]
 			p.reserved[a.Key] = open[1:]
@@ -200,12 +200,12 @@ func TestARequestIsRecordedOnceIfItsKeyMovesBeforeTheHomeHasAnswered(t *testing.
 }
 
 // nodeThatIsNeverHome returns the one of three nodes that does not follow the home of a.
-func nodeThatIsNeverHome(a quota.Ask, home int) int {
+func nodeThatIsNeverHome(a quota.Cost, home int) int {
 	first := (home + 1) % 3
 	second := (home + 2) % 3
 	probe := quota.New(0, quota.Config{Self: quota.NodeID(first + 1), Shards: 1})
 	probe.SetMembers(0, []quota.Member{{ID: quota.NodeID(first + 1)}, {ID: quota.NodeID(second + 1)}})
-	probe.Take(0, []quota.Ask{{Limit: rate("probe", 1, 1), Key: a.Key}})
+	probe.Take(0, []quota.Cost{{Limit: rate("probe", 1, 1), Key: a.Key}})
 	var out quota.Output
 	probe.Poll(0, &out)
 	if len(out.Datagrams) == 0 {

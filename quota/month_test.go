@@ -27,7 +27,7 @@ func newCluster(limits ...*quota.Limit) *cluster {
 }
 
 // sendInTurn sends one request after the other to any node, and returns how many were admitted.
-func (c *cluster) sendInTurn(a quota.Ask, requests int) (admitted int) {
+func (c *cluster) sendInTurn(a quota.Cost, requests int) (admitted int) {
 	for range requests {
 		c.take(c.anyNode(), a, func(allowed bool) {
 			if allowed {
@@ -40,7 +40,7 @@ func (c *cluster) sendInTurn(a quota.Ask, requests int) (admitted int) {
 }
 
 // wantUsed waits for the ledger, and checks what every running node knows of a key.
-func (c *cluster) wantUsed(t *testing.T, a quota.Ask, least, most float64) {
+func (c *cluster) wantUsed(t *testing.T, a quota.Cost, least, most float64) {
 	t.Helper()
 	c.run(25 * time.Second)
 	for _, p := range c.nodes {
@@ -51,7 +51,7 @@ func (c *cluster) wantUsed(t *testing.T, a quota.Ask, least, most float64) {
 }
 
 // homedAt returns an ask of l whose home is the given node of three.
-func homedAt(t *testing.T, l *quota.Limit, home int) quota.Ask {
+func homedAt(t *testing.T, l *quota.Limit, home int) quota.Cost {
 	t.Helper()
 	finder := &mesh{tb: t, engines: make([]*quota.Engine, 3)}
 	for subject := "a"; ; subject += "a" {
@@ -61,9 +61,9 @@ func homedAt(t *testing.T, l *quota.Limit, home int) quota.Ask {
 	}
 }
 
-func withCost(a quota.Ask, charge quota.Charge, cost int64) quota.Ask {
+func withCost(a quota.Cost, charge quota.Charge, cost int64) quota.Cost {
 	a.Charge = charge
-	a.Cost = cost
+	a.Amount = cost
 	return a
 }
 

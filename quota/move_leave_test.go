@@ -71,7 +71,7 @@ func TestUsedUpKeysAreHandedOverBeforeKeysWithLittleUse(t *testing.T) {
 		m.take(0, ask(daily, strconv.Itoa(k)))
 		m.step()
 	}
-	var usedUp []quota.Ask
+	var usedUp []quota.Cost
 	for k := 0; len(usedUp) < 8; k++ {
 		if a := ask(l, strconv.Itoa(k)); m.home(a) == 0 {
 			m.send(0, a, 30, 0)

@@ -24,13 +24,13 @@ func (hs *homes) awaitsCount(now time.Duration, k Key, id limitID, isCall bool) 
 }
 
 // waitsForMove reports whether an ask of w needs its count, and an orderly change may be why it has no answer.
-func (e *Engine) waitsForMove(now time.Duration, w *waiter, ask *Ask) bool {
+func (e *Engine) waitsForMove(now time.Duration, w *waiter, ask *Cost) bool {
 	return ask.Limit.needsCount(ask.isCall()) && (e.membership.Load().ChangesInOrder(now) || w.since < e.movesUntil)
 }
 
 // decisionDuringMove is the outcome of an ask that has waited for a move in vain.
-func decisionDuringMove(ask *Ask) Decision {
-	if ask.Cost < 0 {
+func decisionDuringMove(ask *Cost) Decision {
+	if ask.Amount < 0 {
 		return Decision{Verdict: Allow, Limit: ask.Limit}
 	}
 	return Decision{Verdict: Deny, Limit: ask.Limit, RetryAfter: time.Second, Reset: time.Second}
@@ -39,7 +39,7 @@ func decisionDuringMove(ask *Ask) Decision {
 // keepDelivering goes on with a call whose caller has stopped waiting, if its cost or refund counts anyway. The key may be
 // moving, and a report could carry neither a refund nor a cost beyond the burst.
 func (e *Engine) keepDelivering(now time.Duration, w waiter) {
-	if ask := &w.asks[0]; ask.isFreeIfDenied() || ask.Cost == 0 || !ask.Limit.needsCount(true) {
+	if ask := &w.asks[0]; ask.isFreeIfDenied() || ask.Amount == 0 || !ask.Limit.needsCount(true) {
 		return
 	}
 	w.isAbandoned = true

@@ -27,11 +27,11 @@ func (b *batch) runIntoJoin(period time.Duration) {
 	b.run(b.changesAt[b.joining[0]] + time.Duration(b.rng.Int64N(int64(period))) - b.now)
 }
 
-var kindsOfCharge = map[string]quota.Ask{
-	"a request":          {Cost: 1},
-	"a plain call":       {Cost: 1, Charge: quota.ChargeCall},
-	"a call with a cost": {Cost: 100, Charge: quota.ChargeCall},
-	"a reservation":      {Cost: 100, Charge: quota.ChargeReservation},
+var kindsOfCharge = map[string]quota.Cost{
+	"a request":          {Amount: 1},
+	"a plain call":       {Amount: 1, Charge: quota.ChargeCall},
+	"a call with a cost": {Amount: 100, Charge: quota.ChargeCall},
+	"a reservation":      {Amount: 100, Charge: quota.ChargeReservation},
 }
 
 func TestAUsedUpKeyStaysUsedUpWhileGossipAnnouncesANewNode(t *testing.T) {
@@ -46,7 +46,7 @@ func TestAUsedUpKeyStaysUsedUpWhileGossipAnnouncesANewNode(t *testing.T) {
 				b.runIntoJoin(time.Second)
 				node := b.rng.IntN(len(b.engines))
 				a.Charge = kind.Charge
-				a.Cost = kind.Cost
+				a.Amount = kind.Amount
 				most := 0
 				if kind.Charge == quota.ChargeIfLeft { // the node may have no record yet, and admit one request ahead
 					most = 1
@@ -71,19 +71,19 @@ func TestNoCostIsLostWhileGossipAnnouncesANewNode(t *testing.T) {
 				b.runIntoJoin(time.Second)
 				began := b.now
 				node := b.rng.IntN(len(b.engines))
-				d := b.charge(node, a, kind.Charge, kind.Cost)
+				d := b.charge(node, a, kind.Charge, kind.Amount)
 				isAdmitted := d.Verdict == quota.Allow
-				countsAlways := kind.Charge == quota.ChargeCall && kind.Cost > 1
+				countsAlways := kind.Charge == quota.ChargeCall && kind.Amount > 1
 				if !isAdmitted && (b.now-began < 500*ms || d.RetryAfter > time.Second) {
 					t.Errorf("seed %d: node %d rejects it after only %v, for %v", seed, node, b.now-began, d.RetryAfter)
 				}
 				want := int64(500)
 				if isAdmitted || countsAlways {
-					want -= kind.Cost
+					want -= kind.Amount
 				}
 				least := want
 				if (!isAdmitted && !countsAlways) || kind.Charge == quota.ChargeIfLeft { // the answer came too late, or both homes got the report
-					least -= kind.Cost
+					least -= kind.Amount
 				}
 				b.run(5 * time.Second)
 				if got := b.charge(0, a, quota.ChargeCall, 0).Remaining; got > want || got < least {
@@ -103,15 +103,15 @@ func TestCostsAndRefundsReachTheNewHomeAfterTheirWait(t *testing.T) {
 		b.runIntoJoin(time.Second)
 		node := b.rng.IntN(len(b.engines))
 		a.Charge = quota.ChargeCallAlways
-		a.Cost = []int64{1200, -300}[b.rng.IntN(2)]
+		a.Amount = []int64{1200, -300}[b.rng.IntN(2)]
 		ticket := b.take(node, a).Ticket
 		b.run(time.Duration(b.rng.IntN(1000)) * ms)
 		b.engines[node].Cancel(ticket)
 		b.poll(node)
 		b.run(5 * time.Second)
-		b.charge(0, a, quota.ChargeCallAlways, -a.Cost)
+		b.charge(0, a, quota.ChargeCallAlways, -a.Amount)
 		if got := b.charge(0, a, quota.ChargeCall, 0).Remaining; got != 500 {
-			t.Errorf("seed %d: %d tokens are left after a cost of %d at node %d was reversed, want 500", seed, got, a.Cost, node)
+			t.Errorf("seed %d: %d tokens are left after a cost of %d at node %d was reversed, want 500", seed, got, a.Amount, node)
 		}
 	}
 }
@@ -188,7 +188,7 @@ func TestAnUnusedKeyIsAdmittedWhileABusyHomeLeaves(t *testing.T) {
 			hasExited := seed%2 == 0
 			m.cut = func(int, int) bool { return hasExited }
 			m.run(time.Duration(seed*seed/7) * ms)
-			if d := m.charge(0, ask(l, strconv.Itoa(busyKeys+seed)), kind.Charge, kind.Cost); d.Verdict != quota.Allow {
+			if d := m.charge(0, ask(l, strconv.Itoa(busyKeys+seed)), kind.Charge, kind.Amount); d.Verdict != quota.Allow {
 				t.Errorf("seed %d: %s got %v", seed, name, d.Verdict)
 			}
 		}

@@ -83,11 +83,11 @@ func (r *rolling) request() {
 		phase = r.rng
 	}
 	node := r.serving[phase.IntN(len(r.serving))]
-	a := quota.Ask{Limit: r.versions[node], Key: r.key}
+	a := quota.Cost{Limit: r.versions[node], Key: r.key}
 	r.await(node, a, r.now, r.take(node, a))
 }
 
-func (r *rolling) await(node int, a quota.Ask, began time.Duration, d quota.Decision) {
+func (r *rolling) await(node int, a quota.Cost, began time.Duration, d quota.Decision) {
 	switch d.Verdict {
 	case quota.Wait:
 		r.after(ms, func() {

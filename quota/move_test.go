@@ -9,7 +9,7 @@ import (
 )
 
 // meshWithoutHome returns a mesh of three nodes after the home of a has left.
-func meshWithoutHome(t *testing.T, a quota.Ask, limits ...*quota.Limit) (m *mesh, home int) {
+func meshWithoutHome(t *testing.T, a quota.Cost, limits ...*quota.Limit) (m *mesh, home int) {
 	t.Helper()
 	m = newMesh(t, 3, limits...)
 	home = m.home(a)
@@ -49,7 +49,7 @@ func (m *mesh) setState(i int, state quota.MemberState) {
 }
 
 // spend takes all tokens at node i and returns how many there were.
-func (m *mesh) spend(i int, a quota.Ask) (taken int) {
+func (m *mesh) spend(i int, a quota.Cost) (taken int) {
 	for {
 		before := taken
 		taken += len(m.load(200*ms, only(i, 1000), a))

@@ -4,11 +4,11 @@ import "time"
 
 // account is Take for costs that are known only after the work. A request is either refunded when it has ended, or it
 // first asks whether anything is left and is charged later. None of these steps waits for the home.
-func (e *Engine) account(now time.Duration, asks []Ask) (worst Decision) {
+func (e *Engine) account(now time.Duration, asks []Cost) (worst Decision) {
 	members := e.membership.Load()
 	for i := range asks {
 		var room [1]lockedAsk
-		a := &e.table.lockEntries(now, []Ask{e.withCurrentLimit(asks[i])}, members, room[:0])[0]
+		a := &e.table.lockEntries(now, []Cost{e.withCurrentLimit(asks[i])}, members, room[:0])[0]
 		d := Decision{}
 		charged := a.entry.account(now, a, asks[i].Charge, members)
 		d.Verdict = a.verdict
@@ -27,7 +27,7 @@ func (e *Engine) account(now time.Duration, asks []Ask) (worst Decision) {
 }
 
 // withCurrentLimit keeps a request that ends after an edit of its limit from changing the entry back to the old limit.
-func (e *Engine) withCurrentLimit(ask Ask) Ask {
+func (e *Engine) withCurrentLimit(ask Cost) Cost {
 	if ask.Charge != ChargeBack && ask.Charge != ChargeAlways {
 		return ask
 	}

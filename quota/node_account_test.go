@@ -21,7 +21,7 @@ func TestCostsThatAreChargedAfterwardsHoldTheLimit(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, %v/s at the first node", name, spread(0)), func(t *testing.T) {
 				m := newMesh(t, 3, l)
 				before, after := ask(l, "acme"), ask(l, "acme")
-				before.Charge, after.Charge, after.Cost = quota.ChargeNothing, quota.ChargeAlways, cost
+				before.Charge, after.Charge, after.Amount = quota.ChargeNothing, quota.ChargeAlways, cost
 				charged := 0
 				type request struct {
 					node int
@@ -57,9 +57,9 @@ func TestWhatIsGivenBackCanBeUsedAgain(t *testing.T) {
 	l := rate("l", 1.0/3600, 100)
 	m := newMesh(t, 3, l)
 	a := ask(l, "acme")
-	a.Cost = 60
+	a.Amount = 60
 	take := func(charge quota.Charge, cost int64) quota.Verdict {
-		a.Charge, a.Cost = charge, cost
+		a.Charge, a.Amount = charge, cost
 		d := m.take(1, a)
 		m.run(time.Second)
 		if d.Verdict == quota.Wait {

@@ -13,7 +13,7 @@ func byStatus(l *quota.Limit) *quota.Limit {
 	return l
 }
 
-func charging(a quota.Ask, charge quota.Charge) quota.Ask {
+func charging(a quota.Cost, charge quota.Charge) quota.Cost {
 	a.Charge = charge
 	return a
 }
@@ -64,7 +64,7 @@ func TestARefundDoesNotUndoAnEditOfTheLimit(t *testing.T) {
 }
 
 // mayGuess checks a limit on guesses in the same steps as the data plane.
-func (m *mesh) mayGuess(node int, a quota.Ask) bool {
+func (m *mesh) mayGuess(node int, a quota.Cost) bool {
 	if m.take(node, charging(a, quota.ChargeNothing)).Verdict == quota.Allow {
 		return true
 	}

@@ -37,7 +37,7 @@ func perMonth(requests float64) *quota.Limit {
 }
 
 // admittedAtOnce sends requests to one node, and returns how many are admitted before the first has to wait.
-func (m *mesh) admittedAtOnce(a quota.Ask) (admitted int) {
+func (m *mesh) admittedAtOnce(a quota.Cost) (admitted int) {
 	node := m.notHome(a)
 	for m.take(node, a).Verdict == quota.Allow {
 		admitted++
@@ -64,12 +64,12 @@ func TestOnlyPlainRequestsWithTheDefaultWaitGetAnAllowance(t *testing.T) {
 	slots.Slots = 10
 	plain := rate("plain", 5, 5)
 	expensive := ask(plain, "expensive")
-	expensive.Cost = 2
+	expensive.Amount = 2
 	call := ask(plain, "call")
 	call.Charge = quota.ChargeCall
 
 	m := newMesh(t, 6, exact, slots, plain).spreadOverContinents()
-	for name, a := range map[string]quota.Ask{"wait": ask(exact, "a"), "slots": ask(slots, "a"), "cost": expensive, "call": call} {
+	for name, a := range map[string]quota.Cost{"wait": ask(exact, "a"), "slots": ask(slots, "a"), "cost": expensive, "call": call} {
 		if got := m.admittedAtOnce(a); got != 0 {
 			t.Errorf("%s: %d requests are admitted at once, want none", name, got)
 		}
@@ -116,7 +116,7 @@ func TestTheRateHoldsWhenEveryNodeAdmitsAhead(t *testing.T) {
 
 // A regionalClient uses up to 80 % of the rate and the burst of its first limit, at both nodes of one region.
 type regionalClient struct {
-	asks     []quota.Ask
+	asks     []quota.Cost
 	region   int
 	tokens   float64
 	filledAt time.Duration

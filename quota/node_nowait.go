@@ -7,7 +7,7 @@ import "time"
 func (l *Limit) startsFromRecords() bool { return l.Hold == 0 && !l.Local && l.durable() }
 
 // mayGoByRecords reports whether ask can be answered without the home, although its limit is a long quota.
-func (e *Engine) mayGoByRecords(ask *Ask) bool {
+func (e *Engine) mayGoByRecords(ask *Cost) bool {
 	l := ask.Limit
 	switch {
 	case !l.durable() || l.Local:
@@ -21,10 +21,10 @@ func (e *Engine) mayGoByRecords(ask *Ask) bool {
 // startFromRecords reduces what this node assumes to be unused, until it has asked the home of the key. Every request
 // calls it before it is decided, so a concurrent request can't get ahead of the records. It also applies to a request
 // that would be admitted ahead without a lease, because the records may be newer than the home's last answer.
-func (e *Engine) startFromRecords(now time.Duration, ask *Ask) {
+func (e *Engine) startFromRecords(now time.Duration, ask *Cost) {
 	var room [1]lockedAsk
 	members := e.membership.Load()
-	en := e.table.lockEntries(now, []Ask{*ask}, members, room[:0])[0].entry
+	en := e.table.lockEntries(now, []Cost{*ask}, members, room[:0])[0].entry
 	isGuess := en.goesByRecords(now, ask.Charge, members)
 	en.mu.Unlock()
 	if !isGuess {

@@ -20,7 +20,7 @@ func dailyWithoutWait(amount float64) *quota.Limit {
 }
 
 // askEveryNode sends three requests at once to each node, and returns how many were admitted.
-func (m *mesh) askEveryNode(asks ...quota.Ask) (admitted int) {
+func (m *mesh) askEveryNode(asks ...quota.Cost) (admitted int) {
 	for request := range 3 * len(m.engines) {
 		if m.take(request/3, asks...).Verdict == quota.Allow {
 			admitted++
@@ -38,7 +38,7 @@ func TestAQuotaWithoutAWaitStaysUsedUpAfterAPause(t *testing.T) {
 				a := ask(l, "acme")
 				b.spend(0, a)
 				a.Charge = charge
-				a.Cost = cost
+				a.Amount = cost
 				for range 3 {
 					b.run(longPause)
 					if got := b.askEveryNode(a); got != 0 {
@@ -202,7 +202,7 @@ func TestConcurrentFirstRequestsWithoutAWaitAreNotToldToStayAway(t *testing.T) {
 	for range 4 {
 		clients.Go(func() {
 			for user := range 20000 {
-				if d := m.engines[0].Take(m.now, []quota.Ask{ask(l, strconv.Itoa(user))}); d.RetryAfter > time.Minute {
+				if d := m.engines[0].Take(m.now, []quota.Cost{ask(l, strconv.Itoa(user))}); d.RetryAfter > time.Minute {
 					t.Errorf("a client with an unused quota is told to retry after %v", d.RetryAfter)
 					return
 				}
@@ -217,7 +217,7 @@ func TestCallsWithoutAWaitTakeOnlyTheShareOfANodeBeforeItHasALease(t *testing.T)
 	b := newBatch(t, l, 0, 0, 0)
 	a := ask(l, "acme")
 	a.Charge = quota.ChargeCallAlways
-	a.Cost = 100
+	a.Amount = 100
 	node := b.notHome(a)
 	admitted := 0
 	for range 12 {

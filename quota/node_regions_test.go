@@ -10,7 +10,7 @@ import (
 // A rateTenant uses 80 % of the rate and the burst of its limit, at a node that changes from time to time.
 type rateTenant struct {
 	mesh    *mesh
-	ask     quota.Ask
+	ask     quota.Cost
 	node    int
 	tokens  float64
 	waiting []waitingRequest

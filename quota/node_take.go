@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// lockedAsk is an Ask with its entry, which is locked.
+// lockedAsk is a Cost with its entry, which is locked.
 type lockedAsk struct {
 	entry   *entry
 	limit   *Limit
@@ -17,7 +17,7 @@ type lockedAsk struct {
 // Take decides on one request that is subject to all limits of asks, at most MaxAsks. It
 // charges all of them if all allow the request, and none otherwise. It does not block,
 // and allocates only for Wait and for a new key. asks is not kept. Slots must be given back with Release.
-func (e *Engine) Take(now time.Duration, asks []Ask) Decision {
+func (e *Engine) Take(now time.Duration, asks []Cost) Decision {
 	if len(asks) == 0 {
 		return Decision{Verdict: Allow}
 	}
@@ -30,8 +30,8 @@ func (e *Engine) Take(now time.Duration, asks []Ask) Decision {
 }
 
 // takeWithExtras is Take for a request of which a key has an extra amount.
-func (e *Engine) takeWithExtras(now time.Duration, asks []Ask) Decision {
-	var room [MaxAsks]Ask
+func (e *Engine) takeWithExtras(now time.Duration, asks []Cost) Decision {
+	var room [MaxAsks]Cost
 	raised := append(room[:0], asks...)
 	for i := range raised {
 		raised[i].Limit = e.homes.limitOf(raised[i].Key, raised[i].Limit)
@@ -39,7 +39,7 @@ func (e *Engine) takeWithExtras(now time.Duration, asks []Ask) Decision {
 	return e.takeByCharge(now, raised)
 }
 
-func (e *Engine) takeByCharge(now time.Duration, asks []Ask) Decision {
+func (e *Engine) takeByCharge(now time.Duration, asks []Cost) Decision {
 	for i := range asks {
 		if e.mayGoByRecords(&asks[i]) {
 			e.startFromRecords(now, &asks[i])
@@ -56,7 +56,7 @@ func (e *Engine) takeByCharge(now time.Duration, asks []Ask) Decision {
 }
 
 // take is Take for ChargeIfLeft.
-func (e *Engine) take(now time.Duration, asks []Ask) Decision {
+func (e *Engine) take(now time.Duration, asks []Cost) Decision {
 	var room [MaxAsks]lockedAsk
 	members := e.membership.Load()
 	locked := e.table.lockEntries(now, asks[:min(len(asks), MaxAsks)], members, room[:0])
@@ -96,7 +96,7 @@ func (e *Engine) take(now time.Duration, asks []Ask) Decision {
 
 // lockEntries finds and locks the entries of asks, ordered by key to prevent deadlocks.
 // Asks of the same key are merged.
-func (t *table) lockEntries(now time.Duration, asks []Ask, members *membership, locked []lockedAsk) []lockedAsk {
+func (t *table) lockEntries(now time.Duration, asks []Cost, members *membership, locked []lockedAsk) []lockedAsk {
 	for i := range asks {
 		a := &asks[i]
 		en := t.findOrCreate(now, a.Key, a.Limit, members)

@@ -20,7 +20,7 @@ type waiter struct {
 	// inQueue replaces until if only queues still hold the request back by then. It is zero if the request is in no
 	// queue.
 	inQueue  time.Duration
-	asks     []Ask
+	asks     []Cost
 	taken    uint32 // bit i: asks[i] is charged
 	done     bool
 	timedOut bool // no home answered in time
@@ -85,7 +85,7 @@ func (q *waitQueue) isFull(inQueue bool) bool {
 	return len(q.waiting)-q.queued >= maxWaiters
 }
 
-func (q *waitQueue) add(now, until, inQueue time.Duration, asks []Ask) *waiter {
+func (q *waitQueue) add(now, until, inQueue time.Duration, asks []Cost) *waiter {
 	q.last++
 	w := &waiter{
 		ticket:  q.last,
@@ -93,7 +93,7 @@ func (q *waitQueue) add(now, until, inQueue time.Duration, asks []Ask) *waiter {
 		until:   until,
 		latest:  until,
 		inQueue: inQueue,
-		asks:    append([]Ask(nil), asks...),
+		asks:    append([]Cost(nil), asks...),
 	}
 	if len(q.waiting) == 0 || until < q.earliest {
 		q.earliest = until
@@ -398,7 +398,7 @@ func (e *Engine) refundAll(w *waiter) {
 
 // enqueue lets the request wait at every limit that has to ask its home. If too many
 // requests wait already, it denies the request.
-func (e *Engine) enqueue(now time.Duration, asks []Ask, locked []lockedAsk, d *Decision) {
+func (e *Engine) enqueue(now time.Duration, asks []Cost, locked []lockedAsk, d *Decision) {
 	until := time.Duration(math.MaxInt64)
 	inQueue := time.Duration(0)
 	latest := until

@@ -29,7 +29,7 @@ func TestDeniedRequestOfALongQuotaIsToldWhenToRetry(t *testing.T) {
 }
 
 // decided sends a request and returns the outcome, after waiting if necessary.
-func (m *mesh) decided(node int, a quota.Ask) quota.Decision {
+func (m *mesh) decided(node int, a quota.Cost) quota.Decision {
 	d := m.take(node, a)
 	for end := m.now + time.Second; d.Verdict == quota.Wait && m.now < end; {
 		m.step()
@@ -59,7 +59,7 @@ func TestClientsMayWaitWithoutAKeyOfTheirOwn(t *testing.T) {
 	e.Configure(0, []*quota.Limit{l})
 	waiting := map[quota.Ticket]bool{}
 	for i := range 3 {
-		if d := e.Take(ms, []quota.Ask{ask(l, fmt.Sprint("client ", i))}); d.Verdict == quota.Wait {
+		if d := e.Take(ms, []quota.Cost{ask(l, fmt.Sprint("client ", i))}); d.Verdict == quota.Wait {
 			waiting[d.Ticket] = true
 		}
 	}

@@ -40,7 +40,7 @@ func TestConcurrentUse(t *testing.T) {
 		takers.Go(func() {
 			for i := range 2000 {
 				subject := string(rune('a' + (i*7+g)%40))
-				asks := []quota.Ask{ask(a, subject), ask(b, subject), ask(s, subject)}
+				asks := []quota.Cost{ask(a, subject), ask(b, subject), ask(s, subject)}
 				if g%2 == 0 {
 					asks[0], asks[2] = asks[2], asks[0]
 				}
@@ -74,7 +74,7 @@ func TestEvictionDoesNotDeadlock(t *testing.T) {
 			now := time.Duration(0)
 			for i := range 50_000 {
 				now += 400 * ms
-				e.Take(now, []quota.Ask{{Limit: l, Key: quota.Key(1 + (i*7+g*3)%11)}, {Limit: l, Key: quota.Key(100 + (i*5+g)%13)}})
+				e.Take(now, []quota.Cost{{Limit: l, Key: quota.Key(1 + (i*7+g*3)%11)}, {Limit: l, Key: quota.Key(100 + (i*5+g)%13)}})
 			}
 		})
 	}
@@ -123,8 +123,8 @@ func TestConcurrentCalls(t *testing.T) {
 			defer running.Add(-1)
 			for i := range 2000 {
 				a := ask(l, string(rune('a'+(i*7+g)%40)))
-				a.Charge, a.Cost = quota.ChargeCall, int64(i%5-1)
-				if engines[g%2].Take(time.Since(began), []quota.Ask{a}).Verdict == quota.Wait {
+				a.Charge, a.Amount = quota.ChargeCall, int64(i%5-1)
+				if engines[g%2].Take(time.Since(began), []quota.Cost{a}).Verdict == quota.Wait {
 					waiting.Add(1)
 				}
 			}

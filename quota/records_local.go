@@ -62,7 +62,7 @@ func (e *Engine) RestoreLocalRecord(now time.Duration, wallTime time.Time, r Rec
 	}
 	if taken := r.taken(wallTime, l); taken > 0 && !isVoid {
 		var room [1]lockedAsk
-		asks := []Ask{{Key: r.Key, Limit: l}}
+		asks := []Cost{{Key: r.Key, Limit: l}}
 		en := e.table.lockEntries(now-e.epoch, asks, e.membership.Load(), room[:0])[0].entry
 		defer en.mu.Unlock()
 		if en.key == r.Key { // otherwise the table is full, and this entry is shared with other clients

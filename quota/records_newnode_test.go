@@ -36,7 +36,7 @@ func (c *cluster) replaceSlowly(i int, start slowStart) {
 
 // keepSending sends requests of random clients to the nodes that have the records, until stop is called. It counts the
 // admitted requests of each client.
-func (c *cluster) keepSending(clients []quota.Ask, gap time.Duration) (admitted []float64, stop func()) {
+func (c *cluster) keepSending(clients []quota.Cost, gap time.Duration) (admitted []float64, stop func()) {
 	admitted = make([]float64, len(clients))
 	isStopped := false
 	var send func()
@@ -84,7 +84,7 @@ func errorsAfter(l *quota.Limit, event func(*cluster)) (missing, extra float64) 
 		c.start(i)
 	}
 	c.run(40 * time.Second)
-	var clients []quota.Ask
+	var clients []quota.Cost
 	for i := range 300 {
 		a := ask(l, "")
 		a.Key = new(quota.Secret).KeyAt(l, []byte(strconv.Itoa(i)), c.wallTime())

@@ -7,7 +7,7 @@ import (
 	"github.com/meshgw/meshgw/quota"
 )
 
-func (m *mesh) reset(a quota.Ask) quota.Record {
+func (m *mesh) reset(a quota.Cost) quota.Record {
 	reset := m.engines[0].NewReset(m.wallTime(), a.Limit, a.Key)
 	m.mergeEverywhere(reset)
 	return reset

@@ -18,12 +18,12 @@ func lonely(l *quota.Limit, id quota.NodeID, incarnation uint32) *quota.Engine {
 }
 
 // use sends n requests in ten seconds and returns how many are admitted.
-func use(e *quota.Engine, from time.Duration, n int, a quota.Ask) (admitted int) {
+func use(e *quota.Engine, from time.Duration, n int, a quota.Cost) (admitted int) {
 	var out quota.Output
 	for i := range 2000 {
 		now := from + time.Duration(i)*5*ms
 		if i*n/2000 != (i+1)*n/2000 {
-			if d := e.Take(now, []quota.Ask{a}); d.Verdict == quota.Allow {
+			if d := e.Take(now, []quota.Cost{a}); d.Verdict == quota.Allow {
 				admitted++
 			}
 		}
@@ -112,7 +112,7 @@ func TestRecordRefillsByTheWallClock(t *testing.T) {
 }
 
 // recordLimit is l in records.
-func recordLimit(t *testing.T, l *quota.Limit, a quota.Ask) uint64 {
+func recordLimit(t *testing.T, l *quota.Limit, a quota.Cost) uint64 {
 	t.Helper()
 	e := lonely(l, 9, 1)
 	use(e, 0, 10, a)

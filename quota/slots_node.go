@@ -230,7 +230,7 @@ func (s *slotLease) takeSlots(e *entry, now time.Duration, g *wire.Grant) {
 
 // Release gives back the slots of an allowed request when it has ended. Rate limits are
 // not refunded. It reports whether Poll should be called now.
-func (e *Engine) Release(asks []Ask) (flush bool) {
+func (e *Engine) Release(asks []Cost) (flush bool) {
 	for i := range asks {
 		a := &asks[i]
 		if a.Limit.Slots == 0 {

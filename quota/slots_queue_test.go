@@ -18,7 +18,7 @@ func queue(n int64) *quota.Limit {
 // crowd has clients that each send their next request when the last one has ended.
 type crowd struct {
 	*mesh
-	ask  quota.Ask
+	ask  quota.Cost
 	task time.Duration // that a request takes
 
 	pause    time.Duration // between a response and the next request of its client

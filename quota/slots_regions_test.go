@@ -21,7 +21,7 @@ type slotClient struct {
 // A slotTenant is a group of clients that share a concurrency limit.
 type slotTenant struct {
 	mesh    *mesh
-	ask     quota.Ask
+	ask     quota.Cost
 	nodes   []int
 	clients []slotClient
 	longest time.Duration // that a request takes; the default is 3 s

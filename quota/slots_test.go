@@ -16,7 +16,7 @@ func slots(n int64) *quota.Limit {
 }
 
 // acquire takes a slot of node i, and waits for it if necessary.
-func (m *mesh) acquire(i int, a quota.Ask) bool {
+func (m *mesh) acquire(i int, a quota.Cost) bool {
 	d := m.take(i, a)
 	if d.Verdict == quota.Wait {
 		for m.now <= d.Until+10*ms {
@@ -31,7 +31,7 @@ func (m *mesh) acquire(i int, a quota.Ask) bool {
 }
 
 // fill takes n slots at node i, with as many tries as it needs.
-func (m *mesh) fill(i int, a quota.Ask, n int) {
+func (m *mesh) fill(i int, a quota.Cost, n int) {
 	m.tb.Helper()
 	for range 100 {
 		if n > 0 && m.acquire(i, a) {
@@ -44,8 +44,8 @@ func (m *mesh) fill(i int, a quota.Ask, n int) {
 	}
 }
 
-func (m *mesh) release(i int, a quota.Ask) {
-	if m.engines[i].Release([]quota.Ask{a}) {
+func (m *mesh) release(i int, a quota.Cost) {
+	if m.engines[i].Release([]quota.Cost{a}) {
 		m.poll(i)
 	}
 }
@@ -120,7 +120,7 @@ func TestSlotsFollowTheLoad(t *testing.T) {
 }
 
 // takeAll takes as many slots at node i as it can get within a second or so.
-func (m *mesh) takeAll(i int, a quota.Ask) (got int) {
+func (m *mesh) takeAll(i int, a quota.Cost) (got int) {
 	for denied := 0; denied < 5; m.run(10 * ms) {
 		if m.acquire(i, a) {
 			got++

@@ -44,9 +44,9 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 			listeners:     o.Listeners,
 			listenerHosts: hostsOf(o.Listeners),
 			clientCerts:   certificateRules(&o),
-			serviceByName: make(map[string]*Service, len(o.Upstreams)),
-			limitByName:   make(map[string]*LimitRule, len(o.Limits)),
-			rules:         make([]*Rule, 0, len(o.Routes)),
+			serviceByName: make(map[string]*CompiledUpstream, len(o.Upstreams)),
+			limitByName:   make(map[string]*CompiledLimit, len(o.Limits)),
+			rules:         make([]*CompiledRoute, 0, len(o.Routes)),
 			tcpListeners:  tcpListenersOf(o.Listeners),
 		},
 		old:           t,
@@ -85,13 +85,13 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 	c.index = t.index.Update(conditionsOf(c.rules), conditionsOf(changed), older)
 	c.tcp = indexTCP(c.rules, o.Listeners)
 	c.queryKeys = queryKeysOf(c.rules)
-	c.hasHTTPSOnlyRules = slices.ContainsFunc(c.rules, (*Rule).isHTTPSOnly)
+	c.hasHTTPSOnlyRules = slices.ContainsFunc(c.rules, (*CompiledRoute).isHTTPSOnly)
 	return c.Table
 }
 
 // compileRoutes compiles the routes, or takes their rules from the old table. It returns the
 // rules that are in only one of the two tables. Both lists are sorted by name.
-func (c *compiler) compileRoutes(o *Objects) (changed []*Rule) {
+func (c *compiler) compileRoutes(o *Objects) (changed []*CompiledRoute) {
 	old := c.old.rules
 	onlyRoutesChanged := slices.Equal(c.services, c.old.services) &&
 		slices.Equal(c.limits, c.old.limits) &&

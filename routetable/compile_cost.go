@@ -19,7 +19,7 @@ type Cost struct {
 }
 
 // HasCost reports whether the limit counts something other than requests.
-func (r *LimitRule) HasCost() bool { return r.Cost != Cost{} }
+func (r *CompiledLimit) HasCost() bool { return r.Cost != Cost{} }
 
 func parseCost(keyword string) (Cost, bool) {
 	if name, ok := strings.CutPrefix(keyword, "header:"); ok {
@@ -46,7 +46,7 @@ func (l *Limit) explicitBurst() *int64 {
 }
 
 // compileCost adds the cost to a limit.
-func (r *LimitRule) compileCost(l *Limit) {
+func (r *CompiledLimit) compileCost(l *Limit) {
 	r.Cost, _ = parseCost(l.Cost)
 	r.Cost.Weights = compileWeights(l.Weights)
 	r.Cost.ReserveMaxTokens = l.ReserveMaxTokens

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-func compileLimit(l *Limit) *LimitRule {
-	r := &LimitRule{
+func compileLimit(l *Limit) *CompiledLimit {
+	r := &CompiledLimit{
 		Name:        l.Name,
 		Spec:        l,
 		Concurrency: l.Concurrency,
@@ -51,8 +51,8 @@ func compileRate(r *Rate, burst *int64) (n int64, per time.Duration, size int64)
 	return r.N, r.Per, valueOr(burst, size)
 }
 
-func compileTenant(t *Tenant) *TenantRule {
-	r := &TenantRule{Name: t.Name, Spec: t, HasPriority: t.Priority != "", Plan: t.Plan}
+func compileTenant(t *Tenant) *CompiledTenant {
+	r := &CompiledTenant{Name: t.Name, Spec: t, HasPriority: t.Priority != "", Plan: t.Plan}
 	r.Priority, _ = priority(t.Priority)
 	r.Cell = t.Cell
 	r.Regions = NewRegionSet(valueOr(t.Regions, nil))

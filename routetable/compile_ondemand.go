@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// OnDemandRule is a compiled OnDemand.
-type OnDemandRule struct {
+// CompiledOnDemand is a compiled OnDemand.
+type CompiledOnDemand struct {
 	Start, Stop string
 	Idle, Wait  time.Duration
 }
 
-func compileOnDemand(d *OnDemand) *OnDemandRule {
+func compileOnDemand(d *OnDemand) *CompiledOnDemand {
 	if d == nil {
 		return nil
 	}
-	return &OnDemandRule{
+	return &CompiledOnDemand{
 		Start: d.Start,
 		Stop:  d.Stop,
 		Idle:  time.Duration(cmp.Or(d.Idle, Duration(10*time.Minute))),

@@ -8,7 +8,7 @@ import (
 
 // For returns the limit that counts the requests of a tenant in place of r. A tenant's own rate wins over the rate of
 // its plan. The result is r itself if neither applies, or if the tenant is nil.
-func (r *LimitRule) For(t *TenantRule) *LimitRule {
+func (r *CompiledLimit) For(t *CompiledTenant) *CompiledLimit {
 	if t == nil {
 		return r
 	}
@@ -23,8 +23,8 @@ func (r *LimitRule) For(t *TenantRule) *LimitRule {
 
 // OwnRates returns the limits that replace r for some tenants: first those of tenant_rates, and then those of
 // plan_rates, each sorted by name.
-func (r *LimitRule) OwnRates() (all []*LimitRule) {
-	for _, rates := range []map[string]*LimitRule{r.TenantRates, r.PlanRates} {
+func (r *CompiledLimit) OwnRates() (all []*CompiledLimit) {
+	for _, rates := range []map[string]*CompiledLimit{r.TenantRates, r.PlanRates} {
 		for _, name := range slices.Sorted(maps.Keys(rates)) {
 			all = append(all, rates[name])
 		}
@@ -34,12 +34,12 @@ func (r *LimitRule) OwnRates() (all []*LimitRule) {
 
 // compileOwnRates returns a copy of r for each of the rates. The name of a copy is that of r, the infix and the name of
 // its rate. No other limit can have this name, because names contain neither "@" nor ":".
-func (r *LimitRule) compileOwnRates(rates map[string]Rate, infix string) map[string]*LimitRule {
+func (r *CompiledLimit) compileOwnRates(rates map[string]Rate, infix string) map[string]*CompiledLimit {
 	l := r.Spec
 	if len(rates) == 0 || l.Rate == nil {
 		return nil
 	}
-	compiled := make(map[string]*LimitRule, len(rates))
+	compiled := make(map[string]*CompiledLimit, len(rates))
 	for name, rate := range rates {
 		own := l.withOwnRate(rate)
 		own.Name = l.Name + infix + name

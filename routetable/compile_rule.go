@@ -13,8 +13,8 @@ import (
 	"github.com/meshgw/meshgw/routetable/match"
 )
 
-func (c *compiler) compileRoute(route *Route) *Rule {
-	r := &Rule{
+func (c *compiler) compileRoute(route *Route) *CompiledRoute {
+	r := &CompiledRoute{
 		Name:            route.Name,
 		Spec:            route,
 		RequestHeaders:  compileRequestHeaders(route),
@@ -41,7 +41,7 @@ func (c *compiler) compileRoute(route *Route) *Rule {
 		KeepsDestination:     route.WebDAVDestination == "client",
 		AccessLog:            compileAccessLog(route),
 	}
-	r.access = AccessRule{allow: networkSet(r.Allow), deny: networkSet(r.Deny)}
+	r.access = CompiledAccess{allow: networkSet(r.Allow), deny: networkSet(r.Deny)}
 	if r.ResponseHeaders.names("content-encoding") {
 		r.Compress = nil // the route itself sets the encoding
 	}
@@ -57,13 +57,13 @@ func (c *compiler) compileRoute(route *Route) *Rule {
 		r.compileURL(d.asRewrite())
 	}
 	c.resolve(r)
-	r.conditions = match.Route[Rule]{Hosts: match.Hosts(route.Hosts), Matches: compileMatches(r)}
+	r.conditions = match.Route[CompiledRoute]{Hosts: match.Hosts(route.Hosts), Matches: compileMatches(r)}
 	r.addTargetRules()
 	return r
 }
 
 // compileURL compiles the changes that a rewrite or redirect makes to the URL.
-func (r *Rule) compileURL(to *Rewrite) {
+func (r *CompiledRoute) compileURL(to *Rewrite) {
 	r.rewritePath, r.rewriteTo = pathRewrite(to.Path, to.PathPrefix)
 	r.urlTemplate = compileURLTemplate(to)
 	switch {
@@ -78,7 +78,7 @@ func (r *Rule) compileURL(to *Rewrite) {
 
 // addTargetRules makes a rule for each part of the split that has header changes or a response of its own, so that
 // requests to the others cost nothing.
-func (r *Rule) addTargetRules() {
+func (r *CompiledRoute) addTargetRules() {
 	var answers []Target
 	for i := range r.Spec.Split {
 		s := &r.Spec.Split[i]
@@ -124,7 +124,7 @@ func (e *HeaderEdit) then(next *HeaderEdit) *HeaderEdit {
 }
 
 // resolve looks up the upstreams and limits of a route.
-func (c *compiler) resolve(r *Rule) {
+func (c *compiler) resolve(r *CompiledRoute) {
 	var missing []string
 	target := func(name string, weight int, needsNoWeight bool) {
 		s := c.serviceByName[name]
@@ -280,7 +280,7 @@ func compileRespond(r *Respond) *Response {
 	return &Response{Status: cmp.Or(r.Status, 200), Body: []byte(r.Body), Headers: headers}
 }
 
-func compileCORS(c *CORS) *CORSRule {
+func compileCORS(c *CORS) *CompiledCORS {
 	if c == nil {
 		return nil
 	}
@@ -288,7 +288,7 @@ func compileCORS(c *CORS) *CORSRule {
 	if len(methods) == 0 {
 		methods = []string{"GET", "HEAD", "POST"}
 	}
-	r := &CORSRule{
+	r := &CompiledCORS{
 		Methods:       joinOrAny(methods),
 		Headers:       joinOrAny(c.Headers),
 		ExposeHeaders: joinOrAny(c.ExposeHeaders),

@@ -29,9 +29,9 @@ const (
 	defaultIsolated       = 0.5
 )
 
-func compileUpstream(u *Upstream) *Service {
+func compileUpstream(u *Upstream) *CompiledUpstream {
 	protocol, _ := upstreamProtocol(u.Protocol)
-	s := &Service{
+	s := &CompiledUpstream{
 		Name:                u.Name,
 		Spec:                u,
 		Endpoints:           make([]Address, 0, len(u.Endpoints)),

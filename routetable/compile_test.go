@@ -13,8 +13,8 @@ import (
 func TestEveryFieldOfAFileReachesTheTable(t *testing.T) {
 	t.Parallel()
 	table := compile(t, tabletest.Full(t).Spec)
-	s := table.Service("orders")
-	want := routetable.Service{
+	s := table.CompiledUpstream("orders")
+	want := routetable.CompiledUpstream{
 		Name: "orders", Spec: s.Spec,
 		Endpoints: []routetable.Address{
 			{URL: "http://10.0.1.10:8080", HostPort: "10.0.1.10:8080", Host: "10.0.1.10", Port: 8080, Region: "us", Weight: 100},
@@ -38,10 +38,10 @@ func TestEveryFieldOfAFileReachesTheTable(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", field.Name, got, wanted)
 		}
 	}
-	if got := table.Service("orders-next").Endpoints[0].HostPort; got != "10.0.1.11:80" {
+	if got := table.CompiledUpstream("orders-next").Endpoints[0].HostPort; got != "10.0.1.11:80" {
 		t.Errorf("got %s, want the default of ${NEXT}", got)
 	}
-	r := table.Rules()[1]
+	r := table.CompiledRoutes()[1]
 	if r.Name != "orders-v1" || r.Index != 1 || r.Weight != 100 || len(r.Targets) != 2 || r.Targets[0].Weight != 90 {
 		t.Fatalf("got %+v", r)
 	}
@@ -55,7 +55,7 @@ func TestEveryFieldOfAFileReachesTheTable(t *testing.T) {
 	if !reflect.DeepEqual(r.RequestHeaders, edit) {
 		t.Errorf("got %+v, want %+v", r.RequestHeaders, edit)
 	}
-	if r.MaxBody != 1<<20 || table.Rules()[2].MaxBody != 0 || r.Priority != routetable.High || r.Mirror.Percent != 2.5 {
+	if r.MaxBody != 1<<20 || table.CompiledRoutes()[2].MaxBody != 0 || r.Priority != routetable.High || r.Mirror.Percent != 2.5 {
 		t.Errorf("got %+v", r)
 	}
 	if fmt.Sprint(r.Allow) != "[10.0.0.0/8 ::1/128]" || r.Auth[1].APIKey.Header != "x-api-key" || r.ResponseHeaders.Remove[0] != "server" {
@@ -85,7 +85,7 @@ func TestConsistentHashKeepsAClientTogetherUnlessToldOtherwise(t *testing.T) {
 		{Name: "random", Balance: &routetable.Balance{Policy: "random"}},
 	}})
 	for name, want := range map[string]routetable.Hash{"hashed": {ClientIP: true}, "by-path": {Path: true}, "random": {}} {
-		if got := table.Service(name).Hash; got != want {
+		if got := table.CompiledUpstream(name).Hash; got != want {
 			t.Errorf("%s: %+v, want %+v", name, got, want)
 		}
 	}
@@ -95,7 +95,7 @@ func TestConsistentHashKeepsAClientTogetherUnlessToldOtherwise(t *testing.T) {
 func TestLongPollsFitTheDefaultTimeouts(t *testing.T) {
 	t.Parallel()
 	table := compile(t, &routetable.Spec{Upstreams: []routetable.Upstream{{Name: "chat", Endpoints: []routetable.Endpoint{{URL: "http://10.0.1.10:8080"}}}}})
-	if got := table.Service("chat").Timeouts; got.Response < time.Minute || got.Request < time.Minute {
+	if got := table.CompiledUpstream("chat").Timeouts; got.Response < time.Minute || got.Request < time.Minute {
 		t.Errorf("got %+v", got)
 	}
 }

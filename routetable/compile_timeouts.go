@@ -7,7 +7,7 @@ import (
 
 // routeTimeouts returns the timeouts for the requests of a route, whose timeouts and retries may be nil. The defaults
 // of response and request grow so that they do not cut short a timeout that the route file sets.
-func (s *Service) routeTimeouts(route *Timeouts, retries *Retries) ServiceTimeouts {
+func (s *CompiledUpstream) routeTimeouts(route *Timeouts, retries *Retries) ServiceTimeouts {
 	t := mergeTimeouts(route, s.Timeouts)
 	if retriesTimeouts(s.Spec.Retries, retries) {
 		return t // here a short response timeout within a long request timeout is what causes the retry

@@ -17,12 +17,12 @@ const (
 
 // WeightTable is the compiled form of a limit's weights.
 type WeightTable struct {
-	entries []WeightRule
-	highest WeightRule
+	entries []CompiledWeight
+	highest CompiledWeight
 }
 
-// WeightRule has the weights of the models that match one pattern.
-type WeightRule struct {
+// CompiledWeight has the weights of the models that match one pattern.
+type CompiledWeight struct {
 	Model string // the pattern, or empty for the highest weights of a table
 
 	// parts are the texts between the stars of the pattern.
@@ -32,7 +32,7 @@ type WeightRule struct {
 
 // For returns the first entry that matches a model. If the model is empty or no entry matches, it returns the highest
 // weight of each kind. Gemini writes the same name with and without the prefix "models/", so the prefix is optional.
-func (t *WeightTable) For(model string) *WeightRule {
+func (t *WeightTable) For(model string) *CompiledWeight {
 	if model == "" {
 		return &t.highest
 	}
@@ -46,11 +46,11 @@ func (t *WeightTable) For(model string) *WeightRule {
 
 // Has reports whether For can return an entry with this pattern.
 func (t *WeightTable) Has(pattern string) bool {
-	return pattern == "" || slices.ContainsFunc(t.entries, func(e WeightRule) bool { return e.Model == pattern })
+	return pattern == "" || slices.ContainsFunc(t.entries, func(e CompiledWeight) bool { return e.Model == pattern })
 }
 
 // Charge returns the weighted sum of four kinds of tokens, rounded up. The result is at most the largest valid burst.
-func (r *WeightRule) Charge(uncachedInput, cachedInput, cacheWrite, output int64) int64 {
+func (r *CompiledWeight) Charge(uncachedInput, cachedInput, cacheWrite, output int64) int64 {
 	sum := float64(uncachedInput)*r.input +
 		float64(cachedInput)*r.cachedInput +
 		float64(cacheWrite)*r.cacheWrite +
@@ -58,7 +58,7 @@ func (r *WeightRule) Charge(uncachedInput, cachedInput, cacheWrite, output int64
 	return int64(min(math.Ceil(sum/weightScale), maxCount))
 }
 
-func (r *WeightRule) matches(model string) bool {
+func (r *CompiledWeight) matches(model string) bool {
 	rest, ok := strings.CutPrefix(model, r.parts[0])
 	if !ok || len(r.parts) == 1 {
 		return ok && rest == ""
@@ -80,7 +80,7 @@ func compileWeights(all []Weight) *WeightTable {
 	t := &WeightTable{}
 	for _, w := range all {
 		input := valueOr(w.Input, 0)
-		e := WeightRule{
+		e := CompiledWeight{
 			Model:       w.Model,
 			parts:       strings.Split(w.Model, "*"),
 			input:       scaled(input),

@@ -16,7 +16,7 @@ func TestARedirectLeadsBackOnlyWhereThatIsAllowed(t *testing.T) {
 		if err := problems.Err(); err != nil {
 			t.Fatal(err)
 		}
-		r := table.Rule("r")
+		r := table.CompiledRoute("r")
 		if to := string(r.AppendLocation(nil, from)); r.LeadsBack(from) != isError || to != "https://a.test/form" {
 			t.Errorf("%+v: got %s, as an error: %t", redirect, to, r.LeadsBack(from))
 		}

@@ -81,7 +81,7 @@ routes:
   - {name: metrics, match: {path: /metrics}, allow: 10.0.0.0/8, upstream: "` + other + `"}
 `
 		table := compile(t, specOf(t, text))
-		if path, _ := table.ProtectedPath(get("a.test", "/login;x"), table.Rule("site")); (path != nil) != isSame {
+		if path, _ := table.ProtectedPath(get("a.test", "/login;x"), table.CompiledRoute("site")); (path != nil) != isSame {
 			t.Errorf("%s: the protected path is %q", other, path)
 		}
 		if got := warningsOf(t, text); slices.Contains(got, "route/metrics trailing-slash") != isSame {

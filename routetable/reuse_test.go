@@ -91,7 +91,7 @@ func (w *world) after(last *routetable.Table) *routetable.Table {
 // described returns everything that a table says about its rules.
 func described(table *routetable.Table) string {
 	var b strings.Builder
-	for _, r := range table.Rules() {
+	for _, r := range table.CompiledRoutes() {
 		fmt.Fprint(&b, r.Name, " ", r.Stamp, " ", r.Broken, " ", r.Respond, " ", r.Weight)
 		for _, to := range r.Targets {
 			fmt.Fprint(&b, " ", to.Weight, to.Timeouts, to.Upstream.Endpoints)
@@ -110,17 +110,17 @@ func described(table *routetable.Table) string {
 // wholly fails if a table refers to objects of an older table.
 func wholly(t *rapid.T, table *routetable.Table) {
 	seen := map[int]bool{}
-	for _, r := range table.Rules() {
-		if r.Index < 0 || r.Index >= table.RuleIndexLimit() || seen[r.Index] || table.Rule(r.Name) != r {
-			t.Fatalf("%s has index %d of %d", r.Name, r.Index, table.RuleIndexLimit())
+	for _, r := range table.CompiledRoutes() {
+		if r.Index < 0 || r.Index >= table.RouteIndexLimit() || seen[r.Index] || table.CompiledRoute(r.Name) != r {
+			t.Fatalf("%s has index %d of %d", r.Name, r.Index, table.RouteIndexLimit())
 		}
 		seen[r.Index] = true
 		for _, to := range r.Targets {
-			if table.Service(to.Upstream.Name) != to.Upstream {
+			if table.CompiledUpstream(to.Upstream.Name) != to.Upstream {
 				t.Fatalf("%s leads to an upstream of another table", r.Name)
 			}
 		}
-		if m := r.Mirror; m != nil && table.Service(m.Upstream.Name) != m.Upstream {
+		if m := r.Mirror; m != nil && table.CompiledUpstream(m.Upstream.Name) != m.Upstream {
 			t.Fatalf("%s is copied to an upstream of another table", r.Name)
 		}
 		for _, l := range r.Limits {
@@ -160,7 +160,7 @@ func alike(t *rapid.T, table, afresh *routetable.Table, r *routetable.Request) {
 	case ok != wanted:
 		t.Fatalf("matched %v, want %v", ok, wanted)
 	case !ok:
-	case !slices.Contains(table.Rules(), hit.Rule):
+	case !slices.Contains(table.CompiledRoutes(), hit.Rule):
 		t.Fatalf("%s is of another table", hit.Rule.Name)
 	case hit.Rule.Name != want.Rule.Name || hit.Prefix != want.Prefix:
 		t.Fatalf("got %s with prefix %d, want %s with %d", hit.Rule.Name, hit.Prefix, want.Rule.Name, want.Prefix)

@@ -30,7 +30,7 @@ func TestARouteAdmitsAddressesByItsAllowAndDenyLists(t *testing.T) {
 			t.Fatal(err)
 		}
 		for address, want := range test.want {
-			if got := table.Rules()[0].AdmitsAddress(netip.MustParseAddr(address)); got != want {
+			if got := table.CompiledRoutes()[0].AdmitsAddress(netip.MustParseAddr(address)); got != want {
 				t.Errorf("%s with allow %t and deny %t: got %t, want %t", address, test.allow != nil, test.deny != nil, got, want)
 			}
 		}

@@ -10,12 +10,12 @@ import (
 	"github.com/meshgw/meshgw/routetable/match"
 )
 
-// Rule is a compiled Route: with defaults, resolved references and parsed values. It is
+// CompiledRoute is a compiled Route: with defaults, resolved references and parsed values. It is
 // immutable, and several tables may share it.
 //
 // The first of Broken, Respond, Redirect and Targets that is set decides what happens to a
 // request. If none is set, a feature answers it.
-type Rule struct {
+type CompiledRoute struct {
 	Name  string
 	Index int        // unique in the table and below Table.RuleIndexLimit
 	Spec  *Route     // the route as written
@@ -56,37 +56,37 @@ type Rule struct {
 	ResponseCookies      []CookieRule
 	UnderscoresInHeaders bool
 
-	KeepsDestination bool           // WebDAV's Destination header keeps its scheme and host
-	AccessLog        *AccessLogRule // nil if the node's settings alone decide
+	KeepsDestination bool               // WebDAV's Destination header keeps its scheme and host
+	AccessLog        *CompiledAccessLog // nil if the node's settings alone decide
 
 	Allow    []netip.Prefix // empty = all clients
 	Deny     []netip.Prefix // checked before Allow
 	Auth     []Auth         // one of them must accept the request; empty = no authentication. LoginURL ends with LoginParameter and "="
 	Tenants  []string       // sorted; see AdmitsTenant
 	Plans    []string       // sorted; see AdmitsTenant
-	Limits   []*LimitRule
+	Limits   []*CompiledLimit
 	Priority Priority
 	MaxBody  int64 // bytes; 0 = no limit
 
 	BufferBody int64 // the largest body of unknown length that is buffered, in bytes; zero means none
 
-	errorPages []PageRule
-	access     AccessRule // Allow and Deny, prepared for lookups
+	errorPages []CompiledPage
+	access     CompiledAccess // Allow and Deny, prepared for lookups
 
-	CORS     *CORSRule
+	CORS     *CompiledCORS
 	Compress *Compress // all fields are set
 	Mirror   *MirrorTarget
 
 	hasPathKeys bool      // encoded slashes are kept, or there is a template; the check of a path is short without them
 	upgrade     string    // as in Route
 	created     time.Time // zero = the stamp says which route is older
-	conditions  match.Route[Rule]
+	conditions  match.Route[CompiledRoute]
 }
 
 // AcceptsPath reports whether the route accepts a path that it matched. By default it rejects
 // paths with an encoded slash or backslash, because servers disagree on whether these
 // separate segments. For such a path, Table.AcceptsEncodedSlashes must hold too.
-func (r *Rule) AcceptsPath(path []byte) bool {
+func (r *CompiledRoute) AcceptsPath(path []byte) bool {
 	if !r.hasPathKeys {
 		return !canonical.HasEscapedSlash(path)
 	}
@@ -95,7 +95,7 @@ func (r *Rule) AcceptsPath(path []byte) bool {
 }
 
 // AcceptsUpgrade reports whether clients may switch to protocols, the value of Upgrade.
-func (r *Rule) AcceptsUpgrade(protocols []byte) bool {
+func (r *CompiledRoute) AcceptsUpgrade(protocols []byte) bool {
 	switch r.upgrade {
 	case "off":
 		return false
@@ -107,17 +107,17 @@ func (r *Rule) AcceptsUpgrade(protocols []byte) bool {
 
 // Target is an upstream of a route, with the timeouts and retries of the route or else of the upstream.
 type Target struct {
-	Upstream *Service
+	Upstream *CompiledUpstream
 	Weight   int
 	Timeouts ServiceTimeouts
 	Retries  RetryPolicy
 	// Rule applies the header changes of this upstream. It is nil if there are none.
-	Rule *Rule
+	Rule *CompiledRoute
 }
 
 // MirrorTarget gets copies of some requests of a route.
 type MirrorTarget struct {
-	Upstream *Service
+	Upstream *CompiledUpstream
 	Percent  float64       // above 0, at most 100
 	Next     *MirrorTarget // another mirror of the route; nil = none
 }
@@ -151,8 +151,8 @@ type Response struct {
 	Headers []Field // sorted by name
 }
 
-// CORSRule is a compiled CORS. Lists are joined to header values.
-type CORSRule struct {
+// CompiledCORS is a compiled CORS. Lists are joined to header values.
+type CompiledCORS struct {
 	AnyOrigin     bool     // origins contains "*"
 	Origins       []string // exact origins, in lower case
 	Suffixes      []OriginSuffix
@@ -169,8 +169,8 @@ type OriginSuffix struct {
 	Suffix string // ".example.com", with the port if there is one
 }
 
-// LimitRule is a compiled Limit.
-type LimitRule struct {
+// CompiledLimit is a compiled Limit.
+type CompiledLimit struct {
 	Name  string
 	Index int // index in Table.Limits
 	Spec  *Limit
@@ -191,9 +191,9 @@ type LimitRule struct {
 	Blocked     bool    // every request is refused: the rate is 0
 
 	Cost        Cost
-	TenantRates map[string]*LimitRule // by tenant: the limits that replace this limit, which have no Index
+	TenantRates map[string]*CompiledLimit // by tenant: the limits that replace this limit, which have no Index
 	// PlanRates is like TenantRates, but by plan.
-	PlanRates map[string]*LimitRule
+	PlanRates map[string]*CompiledLimit
 	// Overage is the part of Burst that plan_overage adds to the monthly rate of a plan.
 	Overage int64
 }
@@ -217,18 +217,18 @@ const (
 	KeyClaim
 )
 
-// TenantRule is a compiled Tenant, or a stored tenant. A stored tenant has no Index, no Spec and no limits of its own.
-type TenantRule struct {
+// CompiledTenant is a compiled Tenant, or a stored tenant. A stored tenant has no Index, no Spec and no limits of its own.
+type CompiledTenant struct {
 	Name        string
 	Index       int // index in Table.Tenants
 	Spec        *Tenant
 	Priority    Priority
 	HasPriority bool  // if false, the priority of the route applies
-	N           int64 // as in LimitRule
+	N           int64 // as in CompiledLimit
 	Per         time.Duration
 	Burst       int64
 	Concurrency int
-	Shadow      bool // as in LimitRule
+	Shadow      bool // as in CompiledLimit
 	Plan        string
 	StoredID    string // distinguishes a stored tenant from others that have had its name; empty in a table
 	Suspended   bool

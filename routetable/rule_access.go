@@ -15,15 +15,15 @@ type prefixSet interface {
 	Lookup(netip.Addr) bool
 }
 
-// AccessRule allows or denies clients by address. It combines all Access objects. The zero
-// AccessRule allows every client.
-type AccessRule struct {
+// CompiledAccess allows or denies clients by address. It combines all Access objects. The zero
+// CompiledAccess allows every client.
+type CompiledAccess struct {
 	allow, deny prefixSet // nil = not set
 }
 
 // Admits reports whether requests from ip are accepted. An unknown client, whose address is "::", passes neither an
 // allow list nor a deny list. It does not allocate.
-func (a *AccessRule) Admits(ip netip.Addr) bool {
+func (a *CompiledAccess) Admits(ip netip.Addr) bool {
 	if ip == canonical.UnknownClient() {
 		return a.allow == nil && a.deny == nil
 	}
@@ -34,7 +34,7 @@ func (a *AccessRule) Admits(ip netip.Addr) bool {
 }
 
 // AdmitsAddress reports whether the route's allow and deny lists accept requests from ip. It does not allocate.
-func (r *Rule) AdmitsAddress(ip netip.Addr) bool { return r.access.Admits(ip) }
+func (r *CompiledRoute) AdmitsAddress(ip netip.Addr) bool { return r.access.Admits(ip) }
 
 // networkSet returns nil for an empty list.
 func networkSet(networks []netip.Prefix) prefixSet {
@@ -48,7 +48,7 @@ func networkSet(networks []netip.Prefix) prefixSet {
 	return set
 }
 
-func compileAccess(all []*Access) (r AccessRule) {
+func compileAccess(all []*Access) (r CompiledAccess) {
 	for _, a := range all {
 		r.allow = addNetworks(r.allow, a.Allow)
 		r.deny = addNetworks(r.deny, a.Deny)

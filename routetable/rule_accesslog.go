@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// AccessLogRule is a compiled AccessLog.
-type AccessLogRule struct {
+// CompiledAccessLog is a compiled AccessLog.
+type CompiledAccessLog struct {
 	SkipSuccessful bool
 	Headers        []LoggedHeader
 }
@@ -17,11 +17,11 @@ type LoggedHeader struct {
 	IsHidden bool   // the header carries an API key, so the log shows only that it is present
 }
 
-func compileAccessLog(route *Route) *AccessLogRule {
+func compileAccessLog(route *Route) *CompiledAccessLog {
 	if route.AccessLog == nil {
 		return nil
 	}
-	rule := &AccessLogRule{SkipSuccessful: route.AccessLog.SkipSuccessful}
+	rule := &CompiledAccessLog{SkipSuccessful: route.AccessLog.SkipSuccessful}
 	methods := compileAuth(route.Auth)
 	for _, name := range lowerCased(route.AccessLog.RequestHeaders) {
 		carriesKey := func(a Auth) bool {

@@ -46,18 +46,18 @@ func (r *Route) tenantUpstreams() iter.Seq2[string, string] {
 }
 
 // SplitTargets returns the targets of upstream or split. They come first in Targets.
-func (r *Rule) SplitTargets() []Target {
+func (r *CompiledRoute) SplitTargets() []Target {
 	return r.Targets[:len(r.Targets)-len(r.byTenant.byCell)-len(r.byTenant.byPlan)]
 }
 
 // FollowsCell reports whether the cell of a tenant chooses the upstream. t may be nil.
-func (r *Rule) FollowsCell(t *TenantRule) bool {
+func (r *CompiledRoute) FollowsCell(t *CompiledTenant) bool {
 	return r.byTenant.byCell != nil && t != nil && t.Cell != ""
 }
 
 // TargetIndexFor returns the position in Targets of a tenant's upstream, or -1 if the route's other action applies.
 // ok is false if the route has no upstream for the tenant. t may be nil.
-func (r *Rule) TargetIndexFor(t *TenantRule) (i int, ok bool) {
+func (r *CompiledRoute) TargetIndexFor(t *CompiledTenant) (i int, ok bool) {
 	if r.byTenant.byCell == nil && r.byTenant.byPlan == nil {
 		return -1, true
 	}
@@ -76,7 +76,7 @@ func (r *Rule) TargetIndexFor(t *TenantRule) (i int, ok bool) {
 }
 
 // TargetsFor returns the targets that can get the requests of a tenant, which may be nil.
-func (r *Rule) TargetsFor(t *TenantRule) []Target {
+func (r *CompiledRoute) TargetsFor(t *CompiledTenant) []Target {
 	switch i, ok := r.TargetIndexFor(t); {
 	case !ok:
 		return nil
@@ -88,7 +88,7 @@ func (r *Rule) TargetsFor(t *TenantRule) []Target {
 
 // WhyUnserved returns why the route responds with 503 to requests of a tenant even while all endpoints work. It
 // returns "" if there is no such reason.
-func (r *Rule) WhyUnserved(t *TenantRule) string {
+func (r *CompiledRoute) WhyUnserved(t *CompiledTenant) string {
 	if _, ok := r.TargetIndexFor(t); !ok {
 		switch {
 		case r.FollowsCell(t):

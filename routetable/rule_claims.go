@@ -75,7 +75,7 @@ func (r *Route) claimsInRewrite(yield func(field, claim string) bool) {
 
 // ClaimsInUse returns the names of the claims that the rule's request headers, rewrite, limits, load balancing and cache
 // read. A name may be repeated.
-func (r *Rule) ClaimsInUse() (names []string) {
+func (r *CompiledRoute) ClaimsInUse() (names []string) {
 	for _, claim := range r.Spec.claimsInHeaders {
 		names = append(names, claim)
 	}

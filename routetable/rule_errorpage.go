@@ -20,8 +20,8 @@ const MonthUsedUp = "month_used_up"
 func (p *ErrorPage) isForGateway() bool  { return p.Source != fromUpstream }
 func (p *ErrorPage) isForUpstream() bool { return p.Source == fromUpstream || p.Source == fromAny }
 
-// PageRule is a compiled ErrorPage.
-type PageRule struct {
+// CompiledPage is a compiled ErrorPage.
+type CompiledPage struct {
 	spec        *ErrorPage
 	ContentType string
 	Body        []Part
@@ -33,7 +33,7 @@ type PageRule struct {
 }
 
 // ErrorPage returns the first page of r that matches an error of the gateway, or nil.
-func (r *Rule) ErrorPage(status int, reason string) *PageRule {
+func (r *CompiledRoute) ErrorPage(status int, reason string) *CompiledPage {
 	for i := range r.errorPages {
 		if p := &r.errorPages[i]; p.spec.isForGateway() && p.isFor(status, reason) {
 			return p
@@ -43,7 +43,7 @@ func (r *Rule) ErrorPage(status int, reason string) *PageRule {
 }
 
 // UpstreamErrorPage returns the first page of r that matches the status of an upstream's response, or nil.
-func (r *Rule) UpstreamErrorPage(status int) *PageRule {
+func (r *CompiledRoute) UpstreamErrorPage(status int) *CompiledPage {
 	if status < 400 {
 		return nil
 	}
@@ -56,29 +56,29 @@ func (r *Rule) UpstreamErrorPage(status int) *PageRule {
 }
 
 // HasErrorPages reports whether r has any error page.
-func (r *Rule) HasErrorPages() bool { return len(r.errorPages) > 0 }
+func (r *CompiledRoute) HasErrorPages() bool { return len(r.errorPages) > 0 }
 
 // HasUpstreamErrorPages reports whether r has a page for the responses of upstreams.
-func (r *Rule) HasUpstreamErrorPages() bool {
-	return slices.ContainsFunc(r.errorPages, func(p PageRule) bool { return p.spec.isForUpstream() })
+func (r *CompiledRoute) HasUpstreamErrorPages() bool {
+	return slices.ContainsFunc(r.errorPages, func(p CompiledPage) bool { return p.spec.isForUpstream() })
 }
 
-func (p *PageRule) isFor(status int, reason string) bool {
+func (p *CompiledPage) isFor(status int, reason string) bool {
 	return len(p.spec.On) == 0 || slices.ContainsFunc(p.spec.On, func(word string) bool {
 		isReason := word == reason || (word == "quota_exceeded" && reason == MonthUsedUp)
 		return isReason || word == strconv.Itoa(status) || word == strconv.Itoa(status/100)+"xx"
 	})
 }
 
-func compileErrorPages(pages []ErrorPage) []PageRule {
-	var out []PageRule
+func compileErrorPages(pages []ErrorPage) []CompiledPage {
+	var out []CompiledPage
 	for i := range pages {
 		p := &pages[i]
 		body, plain, _ := parseTemplate(p.Body, pageVariables())
 		if body == nil {
 			body = []Part{{Text: plain}}
 		}
-		out = append(out, PageRule{
+		out = append(out, CompiledPage{
 			spec:           p,
 			ContentType:    cmp.Or(p.ContentType, "text/html; charset=utf-8"),
 			Body:           body,

@@ -33,7 +33,7 @@ func (r *Route) refusesAll() bool { return r.Respond != nil && r.Respond.Status 
 
 // missingGuard returns a guard of other that may reject a request which r admits, or noGuard. Requests and validation
 // both ask this about a route that gets a request in place of another route.
-func (r *Rule) missingGuard(other *Rule) guard {
+func (r *CompiledRoute) missingGuard(other *CompiledRoute) guard {
 	hasSameOwner := r.program == other.program // the owner of a route determines which tenants it recognizes
 	switch {
 	case r.Spec.refusesAll():
@@ -59,11 +59,11 @@ func (r *Rule) missingGuard(other *Rule) guard {
 
 // admitsOnlyTenantsOf reports whether the lists of other admit every tenant that the lists of r admit. Either list
 // admits a request by itself, so both must be compared.
-func (r *Rule) admitsOnlyTenantsOf(other *Rule) bool {
+func (r *CompiledRoute) admitsOnlyTenantsOf(other *CompiledRoute) bool {
 	return r.restrictsTenants() && areAmong(r.Tenants, other.Tenants) && areAmong(r.Plans, other.Plans)
 }
 
-func (r *Rule) acceptsAPIKeys() bool {
+func (r *CompiledRoute) acceptsAPIKeys() bool {
 	return slices.ContainsFunc(r.Auth, func(a Auth) bool { return a.APIKey != nil })
 }
 
@@ -115,7 +115,7 @@ func areWithin(inner, outer []netip.Prefix) bool {
 }
 
 // sharesUpstream reports whether r and other lead to the same service.
-func (r *Rule) sharesUpstream(other *Rule) bool {
+func (r *CompiledRoute) sharesUpstream(other *CompiledRoute) bool {
 	return slices.ContainsFunc(r.Targets, func(ours Target) bool {
 		return slices.ContainsFunc(other.Targets, func(theirs Target) bool {
 			return ours.Upstream.isSameAs(theirs.Upstream)
@@ -125,7 +125,7 @@ func (r *Rule) sharesUpstream(other *Rule) bool {
 
 // isSameAs reports whether two upstreams count as one service, because they have the same name or share an endpoint as
 // written. Two routes with the same URL as their upstream have such upstreams.
-func (s *Service) isSameAs(other *Service) bool {
+func (s *CompiledUpstream) isSameAs(other *CompiledUpstream) bool {
 	return s.Name == other.Name || slices.ContainsFunc(s.urls, func(url string) bool {
 		_, found := slices.BinarySearch(other.urls, url)
 		return found

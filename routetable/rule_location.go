@@ -25,11 +25,11 @@ func compileLocationRules(rules []LocationRule) (edits []locationEdit) {
 }
 
 // RewritesLocation reports whether the route has response_location.
-func (r *Rule) RewritesLocation() bool { return r.locationEdits != nil }
+func (r *CompiledRoute) RewritesLocation() bool { return r.locationEdits != nil }
 
 // RewriteLocation appends the Location header that the client gets in place of the upstream's. appendPart appends a text
 // or the value of a placeholder.
-func (r *Rule) RewriteLocation(dst, location []byte, appendPart func([]byte, *Part) []byte) []byte {
+func (r *CompiledRoute) RewriteLocation(dst, location []byte, appendPart func([]byte, *Part) []byte) []byte {
 	begin := len(dst)
 	for _, edit := range r.locationEdits {
 		var isComplete bool

@@ -3,17 +3,17 @@ package routetable
 import "slices"
 
 // HasQueryKeys reports whether the rule reads API keys from the query.
-func (r *Rule) HasQueryKeys() bool {
+func (r *CompiledRoute) HasQueryKeys() bool {
 	return slices.ContainsFunc(r.Auth, func(a Auth) bool { return a.queryKey() != "" })
 }
 
 // IsQueryKey reports whether the rule reads an API key from the query parameter with a decoded name.
-func (r *Rule) IsQueryKey(name []byte) bool {
+func (r *CompiledRoute) IsQueryKey(name []byte) bool {
 	return len(name) > 0 && slices.ContainsFunc(r.Auth, func(a Auth) bool { return a.queryKey() == string(name) })
 }
 
 // PassesQueryKey is like IsQueryKey, but only for the parameters that the upstream gets.
-func (r *Rule) PassesQueryKey(name []byte) bool {
+func (r *CompiledRoute) PassesQueryKey(name []byte) bool {
 	isPassed := func(a Auth) bool { return a.queryKey() == string(name) && a.APIKey.PassQuery }
 	return len(name) > 0 && slices.ContainsFunc(r.Auth, isPassed)
 }
@@ -32,7 +32,7 @@ func (a *Auth) queryKey() string {
 	return a.APIKey.Query
 }
 
-func queryKeysOf(rules []*Rule) map[string]bool {
+func queryKeysOf(rules []*CompiledRoute) map[string]bool {
 	names := map[string]bool{}
 	for _, r := range rules {
 		for i := range r.Auth {

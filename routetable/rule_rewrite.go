@@ -17,13 +17,13 @@ const (
 )
 
 // RewritesPath reports whether the rule changes the path.
-func (r *Rule) RewritesPath() bool { return r.rewritePath != keepPath }
+func (r *CompiledRoute) RewritesPath() bool { return r.rewritePath != keepPath }
 
 // RewritePath appends the path for the upstream to dst. prefix is the length of the prefix
 // of path that the rule matched: Hit.Prefix, if path is canonical. The result is that of
 // ReplacePrefixMatch in the Gateway API. Without a template it does not allocate if dst has enough capacity.
 // The key path_format needs more than the path, so only AppendTarget applies it.
-func (r *Rule) RewritePath(dst, path []byte, prefix int) []byte {
+func (r *CompiledRoute) RewritePath(dst, path []byte, prefix int) []byte {
 	if r.rewritePath == fillTemplate {
 		return r.appendFromTemplate(dst, path)
 	}
@@ -81,7 +81,7 @@ type Origin struct {
 // AppendLocation appends the Location header of a redirect to dst. As in the Gateway API,
 // the port is that of the redirect, else the default of its scheme, else that of the
 // listener. The default port of the scheme is left out.
-func (r *Rule) AppendLocation(dst []byte, from *Origin) []byte {
+func (r *CompiledRoute) AppendLocation(dst []byte, from *Origin) []byte {
 	to := r.Redirect
 	scheme, port := to.destination(from)
 	dst = append(dst, scheme...)
@@ -106,7 +106,7 @@ func (r *Rule) AppendLocation(dst []byte, from *Origin) []byte {
 	return dst
 }
 
-func (r *Rule) appendRedirectPath(dst []byte, from *Origin) []byte {
+func (r *CompiledRoute) appendRedirectPath(dst []byte, from *Origin) []byte {
 	switch r.rewritePath {
 	case fillTemplate:
 		return r.appendFromTemplate(dst, from.Path)
@@ -144,7 +144,7 @@ func (d *Redirect) destination(from *Origin) (scheme string, port int) {
 
 // LeadsBack reports whether the redirect leads to the URL that it comes from, and must not. If the rule
 // HasURLTemplate and from has no Value yet, the result is false.
-func (r *Rule) LeadsBack(from *Origin) bool {
+func (r *CompiledRoute) LeadsBack(from *Origin) bool {
 	scheme, port := r.Redirect.destination(from)
 	if r.Redirect.AllowLoop || scheme != from.Scheme || port != from.Port {
 		return false

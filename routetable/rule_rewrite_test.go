@@ -6,13 +6,13 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-func oneRule(t *testing.T, r routetable.Route) *routetable.Rule {
+func oneRule(t *testing.T, r routetable.Route) *routetable.CompiledRoute {
 	t.Helper()
 	r.Name = "r"
 	return compile(t, &routetable.Spec{
 		Upstreams: []routetable.Upstream{{Name: "u", Endpoints: []routetable.Endpoint{{URL: "http://10.0.0.1"}}}},
 		Routes:    []routetable.Route{r},
-	}).Rules()[0]
+	}).CompiledRoutes()[0]
 }
 
 // The examples of ReplacePrefixMatch in the Gateway API.

@@ -7,7 +7,7 @@ import (
 
 // Subdomain returns the part of a canonical host that the wildcard in the route's longest matching host pattern has
 // matched. It returns nil if no wildcard matches.
-func (r *Rule) Subdomain(host []byte) (subdomain []byte) {
+func (r *CompiledRoute) Subdomain(host []byte) (subdomain []byte) {
 	for _, pattern := range r.conditions.Hosts {
 		suffix, isWildcard := strings.CutPrefix(pattern, "*")
 		length := len(host) - len(suffix)

@@ -71,7 +71,7 @@ func TestAClassWithAPercentSignKeepsItsPrecedenceAndItsGroups(t *testing.T) {
 		t.Errorf("the route %s wins, want the pattern with more characters", hit.Rule.Name)
 	}
 	for path, want := range map[string]string{"/a:b:c": "/a/b:c", "/a%40b:c": "/a%40b/c"} {
-		if got, _ := table.Rule("groups").GatherTargets()([]byte(path)); !slices.Equal(got, []string{want}) {
+		if got, _ := table.CompiledRoute("groups").GatherTargets()([]byte(path)); !slices.Equal(got, []string{want}) {
 			t.Errorf("%s has the parts %q, want %s", path, got, want)
 		}
 	}
@@ -122,7 +122,7 @@ func TestEscapedDelimitersReachTheUpstream(t *testing.T) {
 		Match:  []routetable.Match{{PathRegex: "/R&D/(.*):(.*)"}},
 		Gather: []routetable.GatheredPart{{Name: "part", Path: "/%241/$1?q=$2"}},
 	})
-	got, _ := table.Rule("r").GatherTargets()([]byte("/R%26D/a%3Bb;c%3Ad%26e"))
+	got, _ := table.CompiledRoute("r").GatherTargets()([]byte("/R%26D/a%3Bb;c%3Ad%26e"))
 	if want := []string{"/%241/a%3Bb;c?q=d%26e"}; !slices.Equal(got, want) {
 		t.Errorf("the parts are %q, want %q", got, want)
 	}
@@ -204,7 +204,7 @@ routes:
 		table := compile(t, decoded.Spec)
 		r := &routetable.Request{Method: []byte("GET"), Path: []byte("/shop;jsessionid=1")}
 		got := "site"
-		if path, canHandOver := table.ProtectedPath(r, table.Rule("site")); canHandOver {
+		if path, canHandOver := table.ProtectedPath(r, table.CompiledRoute("site")); canHandOver {
 			got = "shop"
 		} else if path != nil {
 			got = "rejected"

@@ -13,11 +13,11 @@ import (
 type Table struct {
 	stamp    crdt.Stamp
 	digest   string
-	rules    []*Rule
-	services []*Service
-	limits   []*LimitRule
-	tenants  []*TenantRule
-	access   AccessRule
+	rules    []*CompiledRoute
+	services []*CompiledUpstream
+	limits   []*CompiledLimit
+	tenants  []*CompiledTenant
+	access   CompiledAccess
 	trial    *Trial
 
 	listeners []*Listener
@@ -29,24 +29,24 @@ type Table struct {
 	tcp          *tcpIndex       // nil if there are no TCP routes
 
 	ruleIndexLimit int // above every Rule.Index
-	serviceByName  map[string]*Service
-	limitByName    map[string]*LimitRule
+	serviceByName  map[string]*CompiledUpstream
+	limitByName    map[string]*CompiledLimit
 	tenantBy       tenantIndex
 	queryKeys      map[string]bool // the query parameters from which rules read API keys
-	index          match.Index[Rule]
+	index          match.Index[CompiledRoute]
 
 	hasHTTPSOnlyRules bool // without such rules, a request behind a proxy that ends TLS is matched only once
 }
 
-// Rules returns all rules, sorted by name.
-func (t *Table) Rules() []*Rule { return t.rules }
+// CompiledRoutes returns all rules, sorted by name.
+func (t *Table) CompiledRoutes() []*CompiledRoute { return t.rules }
 
-// RuleIndexLimit returns a number above every Rule.Index, to make a slice that is indexed by it.
-func (t *Table) RuleIndexLimit() int { return t.ruleIndexLimit }
+// RouteIndexLimit returns a number above every Rule.Index, to make a slice that is indexed by it.
+func (t *Table) RouteIndexLimit() int { return t.ruleIndexLimit }
 
-// Rule returns the rule of that name, or nil.
-func (t *Table) Rule(name string) *Rule {
-	i, found := slices.BinarySearchFunc(t.rules, name, func(r *Rule, name string) int {
+// CompiledRoute returns the rule of that name, or nil.
+func (t *Table) CompiledRoute(name string) *CompiledRoute {
+	i, found := slices.BinarySearchFunc(t.rules, name, func(r *CompiledRoute, name string) int {
 		return strings.Compare(r.Name, name)
 	})
 	if !found {
@@ -55,23 +55,23 @@ func (t *Table) Rule(name string) *Rule {
 	return t.rules[i]
 }
 
-// Services returns all services, sorted by name.
-func (t *Table) Services() []*Service { return t.services }
+// CompiledUpstreams returns all services, sorted by name.
+func (t *Table) CompiledUpstreams() []*CompiledUpstream { return t.services }
 
-// Limits returns all limits, sorted by name. LimitRule.Index is the index in this slice.
-func (t *Table) Limits() []*LimitRule { return t.limits }
+// Limits returns all limits, sorted by name. CompiledLimit.Index is the index in this slice.
+func (t *Table) Limits() []*CompiledLimit { return t.limits }
 
-// Tenants returns all tenants, sorted by name. TenantRule.Index is the index in this slice.
-func (t *Table) Tenants() []*TenantRule { return t.tenants }
+// Tenants returns all tenants, sorted by name. CompiledTenant.Index is the index in this slice.
+func (t *Table) Tenants() []*CompiledTenant { return t.tenants }
 
 // Access returns the rule for client addresses that applies before any route.
-func (t *Table) Access() *AccessRule { return &t.access }
+func (t *Table) Access() *CompiledAccess { return &t.access }
 
 // Trial says how a change of this table is tried first; nil = all clients get it at once.
 func (t *Table) Trial() *Trial { return t.trial }
 
-// Service returns the service of that name, or nil.
-func (t *Table) Service(name string) *Service { return t.serviceByName[name] }
+// CompiledUpstream returns the service of that name, or nil.
+func (t *Table) CompiledUpstream(name string) *CompiledUpstream { return t.serviceByName[name] }
 
 // Stamp returns the stamp of the newest changeset in the table, or zero if there is none.
 func (t *Table) Stamp() crdt.Stamp { return t.stamp }

@@ -15,14 +15,14 @@ func (r *Route) keepsEncodedSlashes() bool {
 // AcceptsEncodedSlashes applies encoded_slashes: same_route to a request that has matched rule. It reports whether
 // the rule would also get the request if %2F, %5C or both were slashes, as some servers read them. It is true for
 // rules with another setting.
-func (t *Table) AcceptsEncodedSlashes(r *Request, rule *Rule) bool {
+func (t *Table) AcceptsEncodedSlashes(r *Request, rule *CompiledRoute) bool {
 	return !rule.hasPathKeys ||
 		rule.Spec.EncodedSlashes != sameRoute ||
 		!canonical.HasEscapedSlash(r.Path) ||
 		t.matchesDecoded(*r, rule)
 }
 
-func (t *Table) matchesDecoded(r Request, rule *Rule) bool {
+func (t *Table) matchesDecoded(r Request, rule *CompiledRoute) bool {
 	asSlash := func(path []byte, escape string) []byte { return bytes.ReplaceAll(path, []byte(escape), []byte("/")) }
 	slashes := asSlash(r.Path, canonical.EscapedSlash)
 	for _, decoded := range [][]byte{slashes, asSlash(r.Path, "%5C"), asSlash(slashes, "%5C")} {

@@ -40,7 +40,7 @@ type Fields interface {
 
 // Hit is the result of Match.
 type Hit struct {
-	Rule   *Rule
+	Rule   *CompiledRoute
 	Prefix int // length of the path prefix that matched; -1 if the route did not match by prefix
 }
 
@@ -61,9 +61,9 @@ func (t *Table) Match(r *Request) (Hit, bool) {
 	return Hit{rule, prefix}, rule != nil
 }
 
-// RuleBehindRedirect returns the rule whose guards and credentials apply to r, or nil. It is the rule of Match, except
+// RouteBehindRedirect returns the rule whose guards and credentials apply to r, or nil. It is the rule of Match, except
 // that a request skips a redirect on the listener http if a proxy has ended TLS.
-func (t *Table) RuleBehindRedirect(r *Request) *Rule {
+func (t *Table) RouteBehindRedirect(r *Request) *CompiledRoute {
 	hit, ok := t.Match(r)
 	if !ok || hit.Rule.Redirect == nil || !r.isHTTPSAtProxy() {
 		return hit.Rule
@@ -73,12 +73,12 @@ func (t *Table) RuleBehindRedirect(r *Request) *Rule {
 }
 
 // servesHTTPS reports whether the route applies to the listener https.
-func (r *Rule) servesHTTPS() bool {
+func (r *CompiledRoute) servesHTTPS() bool {
 	return len(r.Spec.Listeners) == 0 || slices.Contains(r.Spec.Listeners, "https")
 }
 
 // isHTTPSOnly reports whether the route lists the listener https, but not the listener http.
-func (r *Rule) isHTTPSOnly() bool {
+func (r *CompiledRoute) isHTTPSOnly() bool {
 	return slices.Contains(r.Spec.Listeners, "https") && !slices.Contains(r.Spec.Listeners, "http")
 }
 
@@ -97,7 +97,7 @@ func (r *Request) forMatchOnHTTPS() *match.Request {
 }
 
 // older orders rules whose matches are equally specific, and returns the reason.
-func older(a, b *Rule) (why string, order int) {
+func older(a, b *CompiledRoute) (why string, order int) {
 	order = a.created.Compare(b.created)
 	if order != 0 {
 		return "the earlier creation", order
@@ -110,8 +110,8 @@ func older(a, b *Rule) (why string, order int) {
 }
 
 // conditionsOf yields the hosts and matches of each rule.
-func conditionsOf(rules []*Rule) iter.Seq[*match.Route[Rule]] {
-	return func(yield func(*match.Route[Rule]) bool) {
+func conditionsOf(rules []*CompiledRoute) iter.Seq[*match.Route[CompiledRoute]] {
+	return func(yield func(*match.Route[CompiledRoute]) bool) {
 		for _, r := range rules {
 			if !yield(&r.conditions) {
 				return
@@ -133,14 +133,14 @@ func precedenceOf(r *Route) int {
 }
 
 // compileMatches compiles the matches of a rule.
-func compileMatches(r *Rule) []match.Match[Rule] {
+func compileMatches(r *CompiledRoute) []match.Match[CompiledRoute] {
 	matches := r.Spec.Match
 	if len(matches) == 0 {
 		matches = []Match{{}} // matches everything
 	}
-	out := make([]match.Match[Rule], len(matches))
+	out := make([]match.Match[CompiledRoute], len(matches))
 	for i, m := range matches {
-		out[i] = match.Match[Rule]{
+		out[i] = match.Match[CompiledRoute]{
 			Of:         r,
 			Order:      i,
 			Further:    compileConditions(r.Spec, &m),
@@ -148,7 +148,7 @@ func compileMatches(r *Rule) []match.Match[Rule] {
 		}
 		compilePath(&out[i], m.paths())
 		for _, paths := range m.Exclude {
-			var excluded match.Match[Rule]
+			var excluded match.Match[CompiledRoute]
 			compilePath(&excluded, paths)
 			out[i].Exclude(&excluded)
 		}
@@ -161,7 +161,7 @@ func (m *Match) paths() Paths {
 	return Paths{Path: m.Path, PathPrefix: m.PathPrefix, PathRegex: m.PathRegex}
 }
 
-func compilePath(m *match.Match[Rule], p Paths) {
+func compilePath(m *match.Match[CompiledRoute], p Paths) {
 	switch {
 	case p.PathRegex != "":
 		m.PathRegex(canonical.Pattern(p.PathRegex))

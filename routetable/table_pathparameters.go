@@ -19,7 +19,7 @@ var slashInParameter = regexp.MustCompile(`;[^/]*%(?:2F|5C)`)
 //
 // If canHandOver is true, the paths differ only by parameters, and the route of the returned path can serve the request
 // without skipping a guard of rule. All other requests with such a path must be rejected.
-func (t *Table) ProtectedPath(r *Request, rule *Rule) (path []byte, canHandOver bool) {
+func (t *Table) ProtectedPath(r *Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
 	path, canHandOver = t.protectedPathOnListener(r, rule)
 	if path != nil || r.Listener != "http" || !rule.servesHTTPS() {
 		return path, canHandOver
@@ -36,7 +36,7 @@ func (t *Table) ProtectedPath(r *Request, rule *Rule) (path []byte, canHandOver 
 }
 
 // forwardsLenientReading reports whether the lenient reading of r would reach the upstream of rule anyway.
-func (t *Table) forwardsLenientReading(r *Request, rule *Rule) bool {
+func (t *Table) forwardsLenientReading(r *Request, rule *CompiledRoute) bool {
 	bare := r.lenientReading()
 	hit, ok := t.Match(&bare)
 	if !ok {
@@ -46,13 +46,13 @@ func (t *Table) forwardsLenientReading(r *Request, rule *Rule) bool {
 }
 
 // protectedPathOnListener is ProtectedPath for the routes that can serve a request on the listener of r.
-func (t *Table) protectedPathOnListener(r *Request, rule *Rule) (path []byte, canHandOver bool) {
+func (t *Table) protectedPathOnListener(r *Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
 	if len(rule.Targets) == 0 {
 		return nil, false
 	}
 	hasBreak := bytes.HasSuffix(r.Path, []byte("%0A"))
 	bare := r.lenientReading()
-	other := t.RuleBehindRedirect(&bare)
+	other := t.RouteBehindRedirect(&bare)
 	ok := other != nil
 	if other == rule || slices.ContainsFunc(rule.Spec.Match, namesSemicolon) {
 		return nil, false
@@ -75,7 +75,7 @@ func (t *Table) protectedPathOnListener(r *Request, rule *Rule) (path []byte, ca
 // withholds reports whether the table means to keep bare, the lenient reading of the request sent, from the upstream of
 // rule. That is so if a route to that upstream excludes the path. It is also so if rule matches only because a class
 // with % accepts delimiters: /img/[a-z%.]+\.png is not meant to publish /img/a.jsp as /img/a.jsp;.png.
-func (t *Table) withholds(rule *Rule, sent, bare *Request) bool {
+func (t *Table) withholds(rule *CompiledRoute, sent, bare *Request) bool {
 	for m := range t.index.Candidates(bare.forMatch()) {
 		if m.Excludes(bare.Path) && m.Of.sharesUpstream(rule) {
 			return true
@@ -86,7 +86,7 @@ func (t *Table) withholds(rule *Rule, sent, bare *Request) bool {
 
 // restrictsAsSent reports whether the text of the parameters brings a request under an exclusion or a limit, which it
 // would escape if rule handed it over to other. Most servers read /users/1;.json as a path that ends with .json.
-func (t *Table) restrictsAsSent(rule, other *Rule, sent, bare *Request) bool {
+func (t *Table) restrictsAsSent(rule, other *CompiledRoute, sent, bare *Request) bool {
 	if other.sharesUpstream(rule) {
 		return other.skipsLimitOf(rule) && !rule.conditions.MatchesAsWritten(bare.Path)
 	}
@@ -99,7 +99,7 @@ func (t *Table) restrictsAsSent(rule, other *Rule, sent, bare *Request) bool {
 }
 
 // skipsLimitOf reports whether r leads to an upstream of other without one of the limits of other.
-func (r *Rule) skipsLimitOf(other *Rule) bool {
+func (r *CompiledRoute) skipsLimitOf(other *CompiledRoute) bool {
 	isSkipped := func(name string) bool { return !slices.Contains(r.Spec.Limits, name) }
 	return slices.ContainsFunc(other.Spec.Limits, isSkipped) && r.sharesUpstream(other)
 }

@@ -9,8 +9,8 @@ import (
 // NewStoredTenant returns a tenant that is stored in the mesh instead of the table. id must not be empty. An empty
 // priorityKeyword leaves the priority to the route. If the keyword is unknown, the tenant is returned without a
 // priority, together with an error.
-func NewStoredTenant(name, id, plan, priorityKeyword string) (TenantRule, error) {
-	t := TenantRule{Name: name, StoredID: id, Plan: plan}
+func NewStoredTenant(name, id, plan, priorityKeyword string) (CompiledTenant, error) {
+	t := CompiledTenant{Name: name, StoredID: id, Plan: plan}
 	level, known := priority(priorityKeyword)
 	if !known {
 		return t, fmt.Errorf("expected %s, got %q", priorityKeywords, priorityKeyword)
@@ -21,11 +21,11 @@ func NewStoredTenant(name, id, plan, priorityKeyword string) (TenantRule, error)
 }
 
 // IsStored reports whether the tenant is stored in the mesh instead of the table.
-func (t *TenantRule) IsStored() bool { return t.StoredID != "" }
+func (t *CompiledTenant) IsStored() bool { return t.StoredID != "" }
 
 // AppendIdentity appends the text by which limits and caches know the tenant. A stored tenant shares it with no other
 // tenant, even if that tenant has or had the same name.
-func (t *TenantRule) AppendIdentity(dst []byte) []byte {
+func (t *CompiledTenant) AppendIdentity(dst []byte) []byte {
 	dst = append(dst, t.Name...)
 	if t.IsStored() {
 		dst = append(append(dst, '#'), t.StoredID...)
@@ -34,8 +34,8 @@ func (t *TenantRule) AppendIdentity(dst []byte) []byte {
 }
 
 // Tenant returns the tenant with a name, or nil.
-func (t *Table) Tenant(name string) *TenantRule {
-	i, found := slices.BinarySearchFunc(t.tenants, name, func(r *TenantRule, name string) int {
+func (t *Table) Tenant(name string) *CompiledTenant {
+	i, found := slices.BinarySearchFunc(t.tenants, name, func(r *CompiledTenant, name string) int {
 		return strings.Compare(r.Name, name)
 	})
 	if !found {
@@ -55,7 +55,7 @@ func (t *Table) Plans() (plans []string) {
 
 // AdmitsTenant reports whether the lists of tenants and plans admit a request. t is nil for a request without a
 // tenant. Only its plan can admit a stored tenant.
-func (r *Rule) AdmitsTenant(t *TenantRule) bool {
+func (r *CompiledRoute) AdmitsTenant(t *CompiledTenant) bool {
 	switch {
 	case t == nil:
 		return !r.restrictsTenants()
@@ -65,4 +65,4 @@ func (r *Rule) AdmitsTenant(t *TenantRule) bool {
 	return !r.restrictsTenants() || isAmong(t.Name, r.Tenants) || isAmong(t.Plan, r.Plans)
 }
 
-func (r *Rule) restrictsTenants() bool { return len(r.Tenants)+len(r.Plans) > 0 }
+func (r *CompiledRoute) restrictsTenants() bool { return len(r.Tenants)+len(r.Plans) > 0 }

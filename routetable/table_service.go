@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Service is a compiled Upstream, with defaults and parsed addresses. It is immutable, and
+// CompiledUpstream is a compiled Upstream, with defaults and parsed addresses. It is immutable, and
 // several tables may share it.
-type Service struct {
+type CompiledUpstream struct {
 	Name string
 	Spec *Upstream // the upstream as written
 
@@ -47,7 +47,7 @@ type Service struct {
 
 	KeepAlive time.Duration // how long an idle HTTP/1.1 connection may be reused; zero means that none is reused
 
-	OnDemand *OnDemandRule // nil = the endpoints run all the time
+	OnDemand *CompiledOnDemand // nil = the endpoints run all the time
 
 	RestartWait time.Duration // how long a request waits if no endpoint accepts connections; zero means not at all
 
@@ -59,10 +59,10 @@ type Service struct {
 
 // SendsEndpointHost reports whether each endpoint gets its own host in the Host header. A credential requires that,
 // because a CDN in front of the endpoint would deliver a request with another host to another customer.
-func (s *Service) SendsEndpointHost() bool { return s.Spec.sendsEndpointHost() }
+func (s *CompiledUpstream) SendsEndpointHost() bool { return s.Spec.sendsEndpointHost() }
 
 // IsStrict reports whether endpoints may have connections only while they pass their health check.
-func (s *Service) IsStrict() bool { return s.Check != nil && s.Check.Strict }
+func (s *CompiledUpstream) IsStrict() bool { return s.Check != nil && s.Check.Strict }
 
 // Equal reports whether two settings say the same.
 func (t UpstreamTLS) Equal(o UpstreamTLS) bool {
@@ -121,7 +121,7 @@ type RetryPolicy struct {
 }
 
 // RetryPolicy returns the policy for the requests of a route, whose retries may be nil.
-func (s *Service) RetryPolicy(route *Retries) RetryPolicy {
+func (s *CompiledUpstream) RetryPolicy(route *Retries) RetryPolicy {
 	p := RetryPolicy{
 		Attempts:     s.Attempts,
 		On:           s.RetryOn,

@@ -43,17 +43,17 @@ func tcpListenersOf(all []*Listener) map[string]bool {
 type tcpIndex struct {
 	// byHost has the keys that narrowest uses, and the rules in order of precedence. It also has the HTTP
 	// rules if a passthrough route has a wildcard, because a narrower HTTP route wins on a shared port.
-	byHost map[string][]*Rule
+	byHost map[string][]*CompiledRoute
 
 	needsName map[string]bool // the listeners at which the server name decides; "" means all HTTPS listeners
 }
 
 // indexTCP returns the index of the TCP rules, or nil if there are none.
-func indexTCP(rules []*Rule, listeners []*Listener) *tcpIndex {
-	if !slices.ContainsFunc(rules, func(r *Rule) bool { return r.TCP }) {
+func indexTCP(rules []*CompiledRoute, listeners []*Listener) *tcpIndex {
+	if !slices.ContainsFunc(rules, func(r *CompiledRoute) bool { return r.TCP }) {
 		return nil
 	}
-	x := &tcpIndex{byHost: map[string][]*Rule{}, needsName: map[string]bool{}}
+	x := &tcpIndex{byHost: map[string][]*CompiledRoute{}, needsName: map[string]bool{}}
 	isPlain := map[string]bool{}
 	for _, l := range listeners {
 		isPlain[l.Name] = l.IsTCP() && l.TLS == nil
@@ -61,7 +61,7 @@ func indexTCP(rules []*Rule, listeners []*Listener) *tcpIndex {
 			x.needsName[l.Name] = true
 		}
 	}
-	withHTTP := slices.ContainsFunc(rules, (*Rule).passesWildcardThrough)
+	withHTTP := slices.ContainsFunc(rules, (*CompiledRoute).passesWildcardThrough)
 	for _, r := range rules {
 		if !r.TCP && !withHTTP {
 			continue
@@ -84,13 +84,13 @@ func indexTCP(rules []*Rule, listeners []*Listener) *tcpIndex {
 	return x
 }
 
-func (r *Rule) passesWildcardThrough() bool {
+func (r *CompiledRoute) passesWildcardThrough() bool {
 	hasStar := func(host string) bool { return strings.HasPrefix(host, "*") }
 	return r.Passthrough && slices.ContainsFunc(match.Hosts(r.Spec.Hosts), hasStar)
 }
 
 // compareForTCP orders the rules of one host: TCP before HTTP, and then the older rule first.
-func compareForTCP(a, b *Rule) int {
+func compareForTCP(a, b *CompiledRoute) int {
 	rank := map[bool]int{false: 1}
 	_, age := older(a, b)
 	return cmp.Or(rank[a.TCP]-rank[b.TCP], age)
@@ -107,7 +107,7 @@ func (t *Table) NeedsServerName(listener string) bool {
 
 // MatchTCP returns the TCP route for a connection to a TCP listener or an HTTPS listener, or nil. serverName is in
 // lower case, and empty if the client has sent none. The narrowest host wins, and then the older route.
-func (t *Table) MatchTCP(listener string, serverName []byte) *Rule {
+func (t *Table) MatchTCP(listener string, serverName []byte) *CompiledRoute {
 	if t.tcp == nil {
 		return nil
 	}
@@ -130,7 +130,7 @@ func (t *Table) MatchTCP(listener string, serverName []byte) *Rule {
 }
 
 // firstAt returns the first rule that is served at a listener, or nil.
-func (t *Table) firstAt(listener string, rules []*Rule) *Rule {
+func (t *Table) firstAt(listener string, rules []*CompiledRoute) *CompiledRoute {
 	atTCP := t.tcpListeners[listener]
 	for _, r := range rules {
 		isNamed := slices.Contains(r.Spec.Listeners, listener)
@@ -150,7 +150,7 @@ func (t *Table) firstAt(listener string, rules []*Rule) *Rule {
 //
 // Two nodes can each accept a valid edit whose combination is invalid. The rule is broken then, so that it
 // neither sends HTTP to a TCP endpoint nor skips a check that only HTTP can make.
-func (c *compiler) markTCP(r *Rule) {
+func (c *compiler) markTCP(r *CompiledRoute) {
 	r.TCP = r.Spec.isTCP(c.tcpListeners)
 	r.Passthrough = r.Spec.TLS == tlsPassthrough
 	for _, name := range r.Spec.allUpstreams() {
@@ -159,7 +159,7 @@ func (c *compiler) markTCP(r *Rule) {
 		}
 	}
 	if r.TCP {
-		r.conditions = match.Route[Rule]{}
+		r.conditions = match.Route[CompiledRoute]{}
 		if keys := r.Spec.httpKeys(); len(keys) > 0 {
 			r.Broken = cmp.Or(r.Broken, "a TCP route cannot have "+strings.Join(keys, " or "))
 		}
@@ -167,7 +167,7 @@ func (c *compiler) markTCP(r *Rule) {
 }
 
 // rivalOf returns another route that gets all connections of a TCP rule, or nil.
-func (t *Table) rivalOf(r *Rule) (rival *Rule) {
+func (t *Table) rivalOf(r *CompiledRoute) (rival *CompiledRoute) {
 	listeners := r.Spec.Listeners
 	if len(listeners) == 0 {
 		listeners = []string{""} // any HTTPS listener that no route names

@@ -10,41 +10,43 @@ import (
 
 // tenantIndex finds tenants by their identities.
 type tenantIndex struct {
-	headers map[string]map[string]*TenantRule // by lower-case header name and value
-	keys    map[[32]byte]*TenantRule
-	claims  map[string]map[string]*TenantRule
-	sans    map[string]*TenantRule
+	headers map[string]map[string]*CompiledTenant // by lower-case header name and value
+	keys    map[[32]byte]*CompiledTenant
+	claims  map[string]map[string]*CompiledTenant
+	sans    map[string]*CompiledTenant
 	header  []string // sorted
 	claim   []string
 }
 
 // TenantByHeader returns the tenant that the headers name, or nil. Call it only for
 // requests of trusted proxies. It ignores the tenants of programs: see TenantsOf.
-func (t *Table) TenantByHeader(fields Fields) *TenantRule {
+func (t *Table) TenantByHeader(fields Fields) *CompiledTenant {
 	return t.TenantsOf(nil).ByHeader(fields.Header)
 }
 
 // TenantByAPIKey returns the tenant with the API key of this SHA-256, or nil.
-func (t *Table) TenantByAPIKey(sum [32]byte) *TenantRule { return t.tenantBy.keys[sum] }
+func (t *Table) TenantByAPIKey(sum [32]byte) *CompiledTenant { return t.tenantBy.keys[sum] }
 
 // TenantByClaim returns the tenant with this claim, or nil. The token must be verified.
-func (t *Table) TenantByClaim(name, value string) *TenantRule { return t.tenantBy.claims[name][value] }
+func (t *Table) TenantByClaim(name, value string) *CompiledTenant {
+	return t.tenantBy.claims[name][value]
+}
 
 // TenantClaims returns the names of the claims that identify tenants, sorted.
 func (t *Table) TenantClaims() []string { return t.tenantBy.claim }
 
 // TenantBySAN returns the tenant with this subject alternative name, or nil. The client
 // certificate must be verified.
-func (t *Table) TenantBySAN(san string) *TenantRule { return t.tenantBy.sans[san] }
+func (t *Table) TenantBySAN(san string) *CompiledTenant { return t.tenantBy.sans[san] }
 
 // indexTenants builds the index. If two tenants share an identity, the first by name gets
 // it: validation rejects this in a file, but merging edits of two nodes may cause it.
-func indexTenants(tenants []*TenantRule) tenantIndex {
+func indexTenants(tenants []*CompiledTenant) tenantIndex {
 	x := tenantIndex{
-		headers: map[string]map[string]*TenantRule{},
-		keys:    map[[32]byte]*TenantRule{},
-		claims:  map[string]map[string]*TenantRule{},
-		sans:    map[string]*TenantRule{},
+		headers: map[string]map[string]*CompiledTenant{},
+		keys:    map[[32]byte]*CompiledTenant{},
+		claims:  map[string]map[string]*CompiledTenant{},
+		sans:    map[string]*CompiledTenant{},
 	}
 	for _, t := range slices.Backward(tenants) {
 		id := t.Spec.Identify
@@ -77,9 +79,9 @@ var hashesOfNothing = [][32]byte{sha256.Sum256(nil), sha256.Sum256([]byte("\n"))
 // IsHashOfEmptyKey reports whether sum is the SHA-256 of an empty key or an empty line. No tenant can have such a key.
 func IsHashOfEmptyKey(sum [32]byte) bool { return slices.Contains(hashesOfNothing, sum) }
 
-func putNested(m map[string]map[string]*TenantRule, name, value string, t *TenantRule) {
+func putNested(m map[string]map[string]*CompiledTenant, name, value string, t *CompiledTenant) {
 	if m[name] == nil {
-		m[name] = map[string]*TenantRule{}
+		m[name] = map[string]*CompiledTenant{}
 	}
 	m[name][value] = t
 }

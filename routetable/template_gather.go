@@ -95,7 +95,7 @@ func appendQueryValue(dst, value []byte) []byte {
 // GatherTargets returns a function that makes the targets of the rule's parts for the path of a request, with
 // $1 to $9 replaced by the groups of path_regex. That function returns false if a group would make a path that is not
 // canonical. Its result must not be modified.
-func (r *Rule) GatherTargets() func(path []byte) ([]string, bool) {
+func (r *CompiledRoute) GatherTargets() func(path []byte) ([]string, bool) {
 	fixed := make([]string, len(r.Gather))
 	templates := map[int]partTemplate{}
 	has := r.Spec.sharedGroups()

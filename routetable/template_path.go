@@ -37,7 +37,7 @@ func splitAtGroups(text string) *pathTemplate {
 
 // groupsOf returns the groups of the rule's path_regex in a path, or nil if the pattern does not match. The pattern sees
 // the canonical path, but the groups keep the escaped delimiters of path.
-func (r *Rule) groupsOf(path []byte) [][]byte {
+func (r *CompiledRoute) groupsOf(path []byte) [][]byte {
 	var memory [256]byte
 	matched, err := canonical.AppendPath(memory[:0], path)
 	if err != nil {
@@ -60,7 +60,7 @@ func (r *Rule) groupsOf(path []byte) [][]byte {
 }
 
 // appendFromTemplate appends the path that the template of r makes of path.
-func (r *Rule) appendFromTemplate(dst, path []byte) []byte {
+func (r *CompiledRoute) appendFromTemplate(dst, path []byte) []byte {
 	groups := r.groupsOf(path)
 	if groups == nil {
 		return append(dst, path...)
@@ -79,7 +79,7 @@ func (r *Rule) appendFromTemplate(dst, path []byte) []byte {
 
 // fitsTemplate reports whether the path that the template makes of path is canonical. A group may begin within
 // a segment: then /img../x could become /files/../x, which leads to what the route is not for.
-func (r *Rule) fitsTemplate(path []byte) bool {
+func (r *CompiledRoute) fitsTemplate(path []byte) bool {
 	made := r.appendFromTemplate(nil, path)
 	same, err := canonical.AppendNormalized(nil, made)
 	return err == nil && bytes.Equal(same, made)

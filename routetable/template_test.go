@@ -35,7 +35,7 @@ func TestPlaceholdersInHeaderValues(t *testing.T) {
 			t.Errorf("%s: %v", c.written, err)
 			continue
 		}
-		got := compile(t, f.Spec).Rules()[0].RequestHeaders.Set[0]
+		got := compile(t, f.Spec).CompiledRoutes()[0].RequestHeaders.Set[0]
 		if got.Value != c.value || !reflect.DeepEqual(got.Parts, c.parts) {
 			t.Errorf("%s: got %q %+v", c.written, got.Value, got.Parts)
 		}

@@ -108,7 +108,7 @@ func parsePieces(text string, allowed []string) ([]urlPiece, error) {
 
 // HasURLTemplate reports whether the rule's rewrite or redirect has query, path_format or placeholders in host. Such a rule needs
 // Origin.Value, and a request must pass CheckURL.
-func (r *Rule) HasURLTemplate() bool { return r.urlTemplate != nil }
+func (r *CompiledRoute) HasURLTemplate() bool { return r.urlTemplate != nil }
 
 var (
 	errTemplateHost = errors.New("the placeholders in the route's host make no valid host for this request")
@@ -118,7 +118,7 @@ var (
 )
 
 // CheckURL returns an error if the values of a request make no valid URL of the rule's template.
-func (r *Rule) CheckURL(from *Origin) error {
+func (r *CompiledRoute) CheckURL(from *Origin) error {
 	if r.urlTemplate.host != nil {
 		if host, _, err := canonical.ParseHost(nil, r.AppendHost(nil, from)); err != nil || len(host) == 0 {
 			return errTemplateHost
@@ -131,7 +131,7 @@ func (r *Rule) CheckURL(from *Origin) error {
 }
 
 // AppendHost appends the host that the rule's rewrite or redirect sets.
-func (r *Rule) AppendHost(dst []byte, from *Origin) []byte {
+func (r *CompiledRoute) AppendHost(dst []byte, from *Origin) []byte {
 	switch {
 	case r.urlTemplate != nil && r.urlTemplate.host != nil:
 		for i := range r.urlTemplate.host {
@@ -145,7 +145,7 @@ func (r *Rule) AppendHost(dst []byte, from *Origin) []byte {
 }
 
 // AppendTarget appends the path and the query that the upstream gets. It is for a rule that HasURLTemplate.
-func (r *Rule) AppendTarget(dst []byte, from *Origin) []byte {
+func (r *CompiledRoute) AppendTarget(dst []byte, from *Origin) []byte {
 	if r.rewritePath == fillPlaceholders {
 		dst = append(dst, r.filledPath(from)...)
 	} else {
@@ -159,7 +159,7 @@ func (r *Rule) AppendTarget(dst []byte, from *Origin) []byte {
 
 // filledPath returns the path that path_format makes. It returns nil if a value is not exactly one
 // segment or a part of one. Without its value, /users/${claim.sub}/files would become /users/files.
-func (r *Rule) filledPath(from *Origin) []byte {
+func (r *CompiledRoute) filledPath(from *Origin) []byte {
 	var path []byte
 	for i := range r.urlTemplate.path {
 		switch p := &r.urlTemplate.path[i]; {
@@ -186,7 +186,7 @@ func (r *Rule) filledPath(from *Origin) []byte {
 }
 
 // group returns what a group of the rule's path_regex has matched in a path.
-func (r *Rule) group(path []byte, n int) []byte {
+func (r *CompiledRoute) group(path []byte, n int) []byte {
 	groups := r.groupsOf(path)
 	if groups == nil {
 		groups = r.groupsOf(withoutParameters(path)) // the request was handed over; see ProtectedPath
@@ -198,7 +198,7 @@ func (r *Rule) group(path []byte, n int) []byte {
 }
 
 // newQuery returns the query of the new URL, or nil if it has none.
-func (r *Rule) newQuery(from *Origin) []byte {
+func (r *CompiledRoute) newQuery(from *Origin) []byte {
 	t := r.urlTemplate
 	if t == nil || !t.setsQuery {
 		return from.Query
@@ -214,7 +214,7 @@ func (r *Rule) newQuery(from *Origin) []byte {
 	return bytes.TrimPrefix(query, []byte("&"))
 }
 
-func (r *Rule) appendParameter(dst []byte, pieces []urlPiece, from *Origin) []byte {
+func (r *CompiledRoute) appendParameter(dst []byte, pieces []urlPiece, from *Origin) []byte {
 	for i := range pieces {
 		switch p := &pieces[i]; {
 		case p.group > 0:

@@ -99,7 +99,7 @@ func regionsOfEndpoints(endpoints []Address) (found endpointRegions) {
 
 // ServesRegions reports whether the upstream can ever serve a request that must stay in some regions. An endpoint
 // without a region rules that out, because the gateways of every region use it as their own.
-func (s *Service) ServesRegions(regions RegionSet) bool {
+func (s *CompiledUpstream) ServesRegions(regions RegionSet) bool {
 	if !regions.isRestricted {
 		return true
 	}

@@ -289,7 +289,7 @@ func TestAFaultyObjectIsLeftOutAndTheRestServed(t *testing.T) {
 		t.Errorf("got %d errors, want 2: %v", n, problems)
 	}
 	var got []string
-	for _, r := range table.Rules() {
+	for _, r := range table.CompiledRoutes() {
 		got = append(got, fmt.Sprintf("%s[%d] %s", r.Name, r.Index, r.Broken))
 	}
 	if want := `dangling[0] upstream "bad" not found|good[1] `; strings.Join(got, "|") != want {

@@ -18,22 +18,22 @@ import (
 func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) Problems {
 	a := &guardAudit{
 		table:     t,
-		changed:   map[*Rule]int{},
+		changed:   map[*CompiledRoute]int{},
 		guardIDs:  map[string]int{},
-		bypassing: map[*match.Match[Rule]]bool{},
+		bypassing: map[*match.Match[CompiledRoute]]bool{},
 	}
 	for i := range part.Routes {
 		if !isChanged(part.Routes[i].ID()) {
 			continue
 		}
-		if r := t.Rule(part.Routes[i].Name); r != nil {
+		if r := t.CompiledRoute(part.Routes[i].Name); r != nil {
 			a.changed[r] = i
 		}
 	}
 	if len(a.changed) == 0 {
 		return nil
 	}
-	a.Audit = match.Audit[Rule]{Index: &t.index, LacksGuard: a.lacksGuard}
+	a.Audit = match.Audit[CompiledRoute]{Index: &t.index, LacksGuard: a.lacksGuard}
 	a.guardIDOf = make([]int, t.ruleIndexLimit)
 	a.checkOverrides()
 	a.checkDetours()
@@ -43,12 +43,12 @@ func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) Problems {
 
 // guardAudit is the state of one call of Table.Bypassed.
 type guardAudit struct {
-	match.Audit[Rule]
+	match.Audit[CompiledRoute]
 	table    *Table
-	changed  map[*Rule]int // the index of each changed route in its file
+	changed  map[*CompiledRoute]int // the index of each changed route in its file
 	warnings Problems
 
-	bypassing map[*match.Match[Rule]]bool // the open matches that a warning has named
+	bypassing map[*match.Match[CompiledRoute]]bool // the open matches that a warning has named
 
 	// Routes with equal guards get the same ID. With guards in defaults, that settles nearly all comparisons.
 	guardIDs  map[string]int
@@ -57,7 +57,7 @@ type guardAudit struct {
 
 // checkOverrides warns of routes that win requests which a protected route matches too.
 func (a *guardAudit) checkOverrides() {
-	var changedProtected, keptProtected, changedRivals, allRivals []*match.Route[Rule]
+	var changedProtected, keptProtected, changedRivals, allRivals []*match.Route[CompiledRoute]
 	for _, r := range a.table.rules {
 		if r.TCP || r.ignores(warnBypassed) {
 			continue
@@ -113,30 +113,30 @@ func (a *guardAudit) checkOverrides() {
 }
 
 // describeLoss describes a bypass for a warning about the protected route.
-func describeLoss(b match.Bypass[Rule]) string {
+func describeLoss(b match.Bypass[CompiledRoute]) string {
 	return fmt.Sprintf("%s can get these requests%s", describeWinner(b.Open.Of, b.Protected.Of), describeRequests(b))
 }
 
 // describeGain describes a bypass for a warning about the route that wins.
-func describeGain(b match.Bypass[Rule]) string {
+func describeGain(b match.Bypass[CompiledRoute]) string {
 	return fmt.Sprintf("can get requests of %s%s", describeProtected(b.Open.Of, b.Protected.Of), describeRequests(b))
 }
 
-func describeWinner(winner, protected *Rule) string {
+func describeWinner(winner, protected *CompiledRoute) string {
 	if !winner.Spec.isProtected() {
 		return fmt.Sprintf("the open route %q", winner.Name)
 	}
 	return fmt.Sprintf("the route %q, which lacks this route's %s,", winner.Name, winner.missingGuard(protected))
 }
 
-func describeProtected(winner, protected *Rule) string {
+func describeProtected(winner, protected *CompiledRoute) string {
 	if !winner.Spec.isProtected() {
 		return fmt.Sprintf("the protected route %q", protected.Name)
 	}
 	return fmt.Sprintf("the protected route %q without its %s", protected.Name, winner.missingGuard(protected))
 }
 
-func describeRequests(b match.Bypass[Rule]) (text string) {
+func describeRequests(b match.Bypass[CompiledRoute]) (text string) {
 	if b.Host != "" {
 		text = " for " + b.Host
 	}
@@ -147,7 +147,7 @@ func describeRequests(b match.Bypass[Rule]) (text string) {
 }
 
 // warn adds a warning about a match of a changed route.
-func (a *guardAudit) warn(name warning, m *match.Match[Rule], format string, args ...any) {
+func (a *guardAudit) warn(name warning, m *match.Match[CompiledRoute], format string, args ...any) {
 	path := check.Element("routes", a.changed[m.Of])
 	if len(m.Of.Spec.Match) > 0 {
 		path += "." + check.Element("match", m.Order)
@@ -156,12 +156,12 @@ func (a *guardAudit) warn(name warning, m *match.Match[Rule], format string, arg
 }
 
 // lacksGuard reports whether winner lacks a guard of the protected route.
-func (a *guardAudit) lacksGuard(winner, protected *Rule) bool {
+func (a *guardAudit) lacksGuard(winner, protected *CompiledRoute) bool {
 	return !winner.Spec.isProtected() ||
 		(a.guardID(winner) != a.guardID(protected) && winner.missingGuard(protected) != noGuard)
 }
 
-func (a *guardAudit) guardID(r *Rule) int {
+func (a *guardAudit) guardID(r *CompiledRoute) int {
 	if a.guardIDOf[r.Index] == 0 {
 		all := []any{r.program, r.Spec.refusesAll(), r.Spec.Auth, r.Spec.Satisfy, r.Tenants, r.Plans, r.Allow, r.Deny}
 		guards, _ := json.Marshal(all) // all these types can be encoded
@@ -173,19 +173,19 @@ func (a *guardAudit) guardID(r *Rule) int {
 	return a.guardIDOf[r.Index]
 }
 
-func (r *Rule) ignores(name warning) bool {
+func (r *CompiledRoute) ignores(name warning) bool {
 	return slices.Contains(r.Spec.IgnoreWarnings, string(name))
 }
 
 // servesContent reports whether r can give a client something that a guard should have withheld.
-func (r *Rule) servesContent() bool { return r.Redirect == nil && !r.Spec.refusesAll() }
+func (r *CompiledRoute) servesContent() bool { return r.Redirect == nil && !r.Spec.refusesAll() }
 
 // guardsItsPaths reports whether r has a guard that is meant for all requests that r matches.
-func (r *Rule) guardsItsPaths() bool { return r.Spec.isProtected() && !r.isFallback() }
+func (r *CompiledRoute) guardsItsPaths() bool { return r.Spec.isProtected() && !r.isFallback() }
 
 // isFallback reports whether r is meant for the requests that no other route matches. Such a route has neither hosts nor
 // a match, or it responds with 404 to every request for its hosts.
-func (r *Rule) isFallback() bool {
+func (r *CompiledRoute) isFallback() bool {
 	if r.Spec.Respond != nil && r.Spec.Respond.Status == 404 {
 		return len(r.Spec.Match) == 0 || reflect.DeepEqual(r.Spec.Match, []Match{{PathPrefix: "/"}})
 	}

@@ -40,7 +40,7 @@ func (a *guardAudit) checkDetours() {
 
 // checkSlash warns if a protected match has an exact path, and a route without its guards forwards that path with a
 // final slash, or without it. Many servers ignore that slash, and PHP runs /setup.php for /setup.php/x.
-func (a *guardAudit) checkSlash(protected *match.Match[Rule]) {
+func (a *guardAudit) checkSlash(protected *match.Match[CompiledRoute]) {
 	written := writtenMatch(protected)
 	if written.Path == "" || written.Path == "/" {
 		return
@@ -89,7 +89,7 @@ func (a *guardAudit) checkSlash(protected *match.Match[Rule]) {
 
 // checkOtherHosts warns if a route without the guards of a protected match serves the same content for a host that the
 // protected route does not list.
-func (a *guardAudit) checkOtherHosts(protected *match.Match[Rule]) {
+func (a *guardAudit) checkOtherHosts(protected *match.Match[CompiledRoute]) {
 	hasPath := protected.Prefix() != 0
 	if slices.Contains(protected.Of.conditions.Hosts, "*") || (!hasPath && protected.Of.Respond != nil) {
 		// A route that refuses a whole host says nothing about other hosts.
@@ -137,8 +137,11 @@ func (a *guardAudit) checkOtherHosts(protected *match.Match[Rule]) {
 
 // detoursByHost returns the matches that get r if it names a host that the protected route does not list. It tries the
 // other hosts of the routes that also match r, and the host with or without www.
-func (a *guardAudit) detoursByHost(protected *match.Match[Rule], r match.Request) (found []match.Bypass[Rule]) {
-	try := func(host string, isDetour func(winner *match.Match[Rule]) bool) {
+func (a *guardAudit) detoursByHost(
+	protected *match.Match[CompiledRoute],
+	r match.Request,
+) (found []match.Bypass[CompiledRoute]) {
+	try := func(host string, isDetour func(winner *match.Match[CompiledRoute]) bool) {
 		coversHost := func(listed string) bool { return match.HostMatches(listed, host) }
 		if slices.ContainsFunc(protected.Of.conditions.Hosts, coversHost) {
 			return
@@ -146,18 +149,18 @@ func (a *guardAudit) detoursByHost(protected *match.Match[Rule], r match.Request
 		elsewhere := r
 		elsewhere.Host = []byte(host)
 		if winner := a.winnerOf(elsewhere); winner != nil && isDetour(winner) {
-			bypass := match.Bypass[Rule]{Protected: protected, Open: winner, Host: host, Path: string(r.Path)}
+			bypass := match.Bypass[CompiledRoute]{Protected: protected, Open: winner, Host: host, Path: string(r.Path)}
 			found = append(found, bypass)
 		}
 	}
 	for _, m := range a.othersMatching(protected.Of, r) {
 		for _, host := range firstFew(m.Of.conditions.Hosts) {
-			try(host, func(winner *match.Match[Rule]) bool { return winner == m })
+			try(host, func(winner *match.Match[CompiledRoute]) bool { return winner == m })
 		}
 	}
 	if r.Host[0] != '*' {
 		// A route that names the path for that host is deliberate.
-		try(twinHost(string(r.Host)), func(winner *match.Match[Rule]) bool {
+		try(twinHost(string(r.Host)), func(winner *match.Match[CompiledRoute]) bool {
 			return winner.Prefix() >= 0 && winner.Prefix() < len(r.Path)
 		})
 	}
@@ -165,7 +168,7 @@ func (a *guardAudit) detoursByHost(protected *match.Match[Rule], r match.Request
 }
 
 // exposes reports whether to warn that winner serves the content of source without a guard of the protected route.
-func (a *guardAudit) exposes(name warning, winner, protected, source *Rule) bool {
+func (a *guardAudit) exposes(name warning, winner, protected, source *CompiledRoute) bool {
 	_, isWinnerChanged := a.changed[winner]
 	_, isProtectedChanged := a.changed[protected]
 	isChanged := isWinnerChanged || isProtectedChanged
@@ -179,19 +182,19 @@ func (a *guardAudit) exposes(name warning, winner, protected, source *Rule) bool
 
 // sourceOf returns the route whose content a protected route guards for a request. For a refusal, that is the route which
 // would get the request otherwise, or nil if there is no such route.
-func (a *guardAudit) sourceOf(protected *Rule, r match.Request) *Rule {
+func (a *guardAudit) sourceOf(protected *CompiledRoute, r match.Request) *CompiledRoute {
 	if !protected.Spec.refusesAll() {
 		return protected
 	}
 	others := a.othersMatching(protected, r)
-	if i := slices.IndexFunc(others, func(m *match.Match[Rule]) bool { return m.Of.servesContent() }); i >= 0 {
+	if i := slices.IndexFunc(others, func(m *match.Match[CompiledRoute]) bool { return m.Of.servesContent() }); i >= 0 {
 		return others[i].Of
 	}
 	return nil
 }
 
 // servesSameAs reports whether r and other seem to give the same content for a path.
-func (r *Rule) servesSameAs(other *Rule) bool {
+func (r *CompiledRoute) servesSameAs(other *CompiledRoute) bool {
 	if r.Spec.Files != nil && other.Spec.Files != nil {
 		return strings.HasPrefix(other.Spec.Files.Dir+"/", strings.TrimSuffix(r.Spec.Files.Dir, "/")+"/")
 	}
@@ -199,7 +202,7 @@ func (r *Rule) servesSameAs(other *Rule) bool {
 }
 
 // winnerOf returns the match that gets a request, or nil.
-func (a *guardAudit) winnerOf(r match.Request) *match.Match[Rule] {
+func (a *guardAudit) winnerOf(r match.Request) *match.Match[CompiledRoute] {
 	for m := range a.Index.Candidates(&r) {
 		if m.Admits(&r) {
 			return m
@@ -209,7 +212,7 @@ func (a *guardAudit) winnerOf(r match.Request) *match.Match[Rule] {
 }
 
 // othersMatching returns the first matches of other routes that hold for a request.
-func (a *guardAudit) othersMatching(own *Rule, r match.Request) (others []*match.Match[Rule]) {
+func (a *guardAudit) othersMatching(own *CompiledRoute, r match.Request) (others []*match.Match[CompiledRoute]) {
 	for m := range a.Index.Candidates(&r) {
 		if m.Of != own && m.Admits(&r) {
 			others = append(others, m)
@@ -222,7 +225,7 @@ func (a *guardAudit) othersMatching(own *Rule, r match.Request) (others []*match
 }
 
 // requestsFor returns requests for a path, with the hosts and listeners of a match. It returns none for the empty path.
-func requestsFor(m *match.Match[Rule], path string) (all []match.Request) {
+func requestsFor(m *match.Match[CompiledRoute], path string) (all []match.Request) {
 	if path == "" {
 		return nil
 	}
@@ -249,7 +252,7 @@ func requestsFor(m *match.Match[Rule], path string) (all []match.Request) {
 }
 
 // writtenMatch returns m as the route file has it.
-func writtenMatch(m *match.Match[Rule]) Match {
+func writtenMatch(m *match.Match[CompiledRoute]) Match {
 	if len(m.Of.Spec.Match) == 0 {
 		return Match{}
 	}

@@ -5,7 +5,7 @@ import "github.com/meshgw/meshgw/routetable/match"
 // checkPercentClasses warns if an open route gets a custom method of a protected route, such as /jobs/7:cancel, only
 // because a class with % accepts the colon. Unlike the other checks, it also covers a protected route without a match.
 func (a *guardAudit) checkPercentClasses() {
-	var protected, changedProtected, changedOpen, keptOpen []*match.Route[Rule]
+	var protected, changedProtected, changedOpen, keptOpen []*match.Route[CompiledRoute]
 	for _, r := range a.table.rules {
 		if r.TCP || r.ignores(warnBypassed) {
 			continue

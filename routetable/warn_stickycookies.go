@@ -69,7 +69,7 @@ type cookieID struct{ name, domain, path string }
 
 // upstreamsByCookie returns the sorted names of the upstreams of r that set each sticky cookie. It leaves out cookies
 // with the default name, which is unique to the upstream.
-func (r *Rule) upstreamsByCookie() map[cookieID][]string {
+func (r *CompiledRoute) upstreamsByCookie() map[cookieID][]string {
 	var names map[cookieID][]string
 	for _, target := range r.Targets {
 		sticky := target.Upstream.Sticky

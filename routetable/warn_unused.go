@@ -23,7 +23,7 @@ func (t *Table) UnusedAmong(part *Spec, isChanged func(ID) bool) (warnings Probl
 	for i := range part.Routes {
 		written[part.Routes[i].Name] = i
 	}
-	warn := func(name warning, r *Rule, field, format string, args ...any) {
+	warn := func(name warning, r *CompiledRoute, field, format string, args ...any) {
 		path := check.Element("routes", written[r.Name])
 		if field != "" {
 			path += "." + field
@@ -34,7 +34,7 @@ func (t *Table) UnusedAmong(part *Spec, isChanged func(ID) bool) (warnings Probl
 		if !isChanged(part.Routes[i].ID()) {
 			continue
 		}
-		r := t.Rule(part.Routes[i].Name)
+		r := t.CompiledRoute(part.Routes[i].Name)
 		if r == nil {
 			continue
 		}
@@ -81,9 +81,9 @@ func (t *Table) UnusedAmong(part *Spec, isChanged func(ID) bool) (warnings Probl
 }
 
 // coveredText says that a match of r gets no requests, from some or all hosts; "" if it gets some from each.
-func (t *Table) coveredText(r *Rule, at int) string {
+func (t *Table) coveredText(r *CompiledRoute, at int) string {
 	m := &r.conditions.Matches[at]
-	var by *match.Match[Rule]
+	var by *match.Match[CompiledRoute]
 	var hosts []string
 	isTie := false
 	for _, host := range r.conditions.Hosts {
@@ -111,7 +111,7 @@ func (t *Table) coveredText(r *Rule, at int) string {
 }
 
 // coveredWhole returns a route that gets requests of r, if other routes get all of them; else nil.
-func (t *Table) coveredWhole(r *Rule) (by *Rule) {
+func (t *Table) coveredWhole(r *CompiledRoute) (by *CompiledRoute) {
 	for i := range r.conditions.Matches {
 		for _, host := range r.conditions.Hosts {
 			w, _ := t.index.CoveredBy(host, &r.conditions.Matches[i])
@@ -127,7 +127,7 @@ func (t *Table) coveredWhole(r *Rule) (by *Rule) {
 }
 
 // isWithoutEndpoints reports whether no upstream of r has an endpoint that gets requests.
-func (r *Rule) isWithoutEndpoints() bool {
+func (r *CompiledRoute) isWithoutEndpoints() bool {
 	return len(r.Targets) > 0 && len(r.Answers) == 0 && !slices.ContainsFunc(r.Targets, func(t Target) bool {
 		return slices.ContainsFunc(t.Upstream.Spec.Endpoints, func(e Endpoint) bool {
 			return valueOr(e.Weight, defaultWeight) > 0

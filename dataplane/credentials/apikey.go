@@ -36,7 +36,7 @@ func isSameKey(method *routetable.APIKey, inHeader, inQuery []byte) bool {
 }
 
 // KeyInPlaceOf returns the key that a query has in place of a header, or nil. header is in lower case.
-func KeyInPlaceOf(header string, rule *routetable.Rule, query []byte) []byte {
+func KeyInPlaceOf(header string, rule *routetable.CompiledRoute, query []byte) []byte {
 	for i := range rule.Auth {
 		method := rule.Auth[i].APIKey
 		if method == nil || method.Header != header || method.Query == "" {
@@ -50,7 +50,7 @@ func KeyInPlaceOf(header string, rule *routetable.Rule, query []byte) []byte {
 }
 
 // PassedKeys returns the parameters of a query that the rule passes on to its upstream with pass_query.
-func PassedKeys(rule *routetable.Rule, query []byte) []byte {
+func PassedKeys(rule *routetable.CompiledRoute, query []byte) []byte {
 	_, passed := message.SplitQuery(query, rule.PassesQueryKey)
 	return passed
 }

@@ -20,7 +20,7 @@ func Header(method *routetable.Auth) string {
 }
 
 // Headers returns the headers in which the rule's methods expect their credentials. A name may be repeated.
-func Headers(rule *routetable.Rule) (names []string) {
+func Headers(rule *routetable.CompiledRoute) (names []string) {
 	for i := range rule.Auth {
 		if name := Header(&rule.Auth[i]); name != "" {
 			names = append(names, name)
@@ -30,7 +30,7 @@ func Headers(rule *routetable.Rule) (names []string) {
 }
 
 // IsHeader reports whether a service could take name for one of the rule's Headers.
-func IsHeader(rule *routetable.Rule, name []byte) bool {
+func IsHeader(rule *routetable.CompiledRoute, name []byte) bool {
 	return slices.ContainsFunc(rule.Auth, func(method routetable.Auth) bool {
 		return message.SharesVariable(name, Header(&method))
 	})
@@ -38,7 +38,7 @@ func IsHeader(rule *routetable.Rule, name []byte) bool {
 
 // ImitatesHeader reports whether name is another spelling of one of the rule's Headers, such as X.Api.Key. No method
 // checks such a header, but PHP and CGI programs read it in place of the verified one.
-func ImitatesHeader(rule *routetable.Rule, name []byte) (imitates bool) {
+func ImitatesHeader(rule *routetable.CompiledRoute, name []byte) (imitates bool) {
 	for i := range rule.Auth {
 		method := rule.Auth[i].APIKey // Authorization has no punctuation, and so no other spelling
 		if method == nil || !message.SharesVariable(name, method.Header) {

@@ -31,9 +31,9 @@ func (x *Exchange) IdleTimeout() (idle time.Duration, isSet bool) {
 	case x.Target != nil:
 		idle = x.Target.Timeouts.Idle
 		isSet = x.Target.Timeouts.HasIdle
-	case x.Rule == nil || x.Rule.Spec == nil:
-	case x.Rule.Spec.Timeouts != nil && x.Rule.Spec.Timeouts.Idle != nil:
-		idle = time.Duration(*x.Rule.Spec.Timeouts.Idle)
+	case x.Route == nil || x.Route.Spec == nil:
+	case x.Route.Spec.Timeouts != nil && x.Route.Spec.Timeouts.Idle != nil:
+		idle = time.Duration(*x.Route.Spec.Timeouts.Idle)
 		isSet = true
 	}
 	if isSet && idle <= 0 {

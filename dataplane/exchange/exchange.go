@@ -115,13 +115,13 @@ type Decision struct {
 	Table         *live.Table // the table that serves the request
 	Trial         *live.Trial // nil unless the request is on trial
 	TrialBucket   int         // the client's bucket; -1 if the request is not compared with others
-	Rule          *live.Rule
+	Route         *live.Route
 	Target        *live.Target
 	MatchedPrefix int
 	Preflight     bool // CORS preflight, which the gateway answers itself
 	// InterceptedCORS has the CORS settings of the route that would have matched, if a feature has rejected the request
 	// before matching.
-	InterceptedCORS *routetable.CORSRule
+	InterceptedCORS *routetable.CompiledCORS
 	Priority        failover.Priority
 	Tenant          *live.Tenant // nil = unknown
 	// Regions are the only regions whose endpoints may receive any part of the request.
@@ -130,11 +130,11 @@ type Decision struct {
 	APIKey credentials.KeyLabel
 	// StickyEndpoint is the endpoint that the client's cookie or session id names, or nil.
 	StickyEndpoint  *endpoint.Endpoint
-	SessionHeader   string                 // the request header that has a wrapped session id, if any
-	ReplacedHeaders live.GatewayHeaders    // gateway headers that the route's request_headers replace
-	ForwarderRule   *routetable.Rule       // the route that the forwarding gateway has matched; nil if this table lacks it
-	ForwarderEdits  *routetable.HeaderEdit // request_headers that the forwarding gateway has applied; nil = none
-	Claims          Claims                 // verified by authentication; nil if no method has supplied claims
+	SessionHeader   string                    // the request header that has a wrapped session id, if any
+	ReplacedHeaders live.GatewayHeaders       // gateway headers that the route's request_headers replace
+	ForwarderRule   *routetable.CompiledRoute // the route that the forwarding gateway has matched; nil if this table lacks it
+	ForwarderEdits  *routetable.HeaderEdit    // request_headers that the forwarding gateway has applied; nil = none
+	Claims          Claims                    // verified by authentication; nil if no method has supplied claims
 	// User is the authenticated user, for the access log. The request may still be denied.
 	User []byte
 	// Authenticated is true once the route's methods have accepted the request, and its unverified credentials are removed.
@@ -151,8 +151,8 @@ type Decision struct {
 
 	LimitDecision  quota.Decision // Limit is nil if no limit applied
 	CostLimit      *live.Limit    // set if LimitDecision is about one of Rule.CostLimits or Rule.GuessLimits
-	LimitAsks      [quota.MaxAsks]quota.Ask
-	HeldLimits     []quota.Ask // concurrency slots that finish releases
+	LimitAsks      [quota.MaxAsks]quota.Cost
+	HeldLimits     []quota.Cost // concurrency slots that finish releases
 	WaitedForLimit bool
 	Queued         time.Duration // how long the request has waited for a limit
 	LimitWait      time.Duration // how long it has waited for the home nodes of limits
@@ -402,14 +402,14 @@ func (x *Exchange) IsFinalHop() bool {
 }
 
 // ErrorPage returns the route's page for an error; nil if it has none. gRPC errors have no body.
-func (x *Exchange) ErrorPage(r *problem.Error) *routetable.PageRule {
-	if x.Rule == nil || x.GRPC {
+func (x *Exchange) ErrorPage(r *problem.Error) *routetable.CompiledPage {
+	if x.Route == nil || x.GRPC {
 		return nil
 	}
 	if r.MonthUsedUp {
-		return x.Rule.ErrorPage(r.StatusCode(), routetable.MonthUsedUp)
+		return x.Route.ErrorPage(r.StatusCode(), routetable.MonthUsedUp)
 	}
-	return x.Rule.ErrorPage(r.StatusCode(), r.Code.String())
+	return x.Route.ErrorPage(r.StatusCode(), r.Code.String())
 }
 
 // proxyInfo is what trusted proxies report about the client, besides its address. Zero fields are
@@ -436,7 +436,7 @@ type Identity struct {
 // Limits yields the limits that apply to the request: the route's, then the tenant's. Of the limits with a cost and
 // the limits on guesses, it yields only CostLimit.
 func (d *Decision) Limits(yield func(*live.Limit) bool) {
-	for _, l := range d.Rule.Limits {
+	for _, l := range d.Route.Limits {
 		if !yield(l.For(d.Tenant)) {
 			return
 		}
@@ -451,7 +451,7 @@ func (d *Decision) Limits(yield func(*live.Limit) bool) {
 
 // ShadowLimits yields those that would apply, but refuse nothing.
 func (d *Decision) ShadowLimits(yield func(*live.Limit) bool) {
-	for _, l := range d.Rule.ShadowLimits {
+	for _, l := range d.Route.ShadowLimits {
 		if !yield(l.For(d.Tenant)) {
 			return
 		}
@@ -467,7 +467,9 @@ func (r *Result) IsServerError() bool {
 }
 
 // SetTenant is like UseTenant, for a tenant of the route table.
-func (x *Exchange) SetTenant(t *routetable.TenantRule) { x.UseTenant(x.Rule.Table.Tenants[t.Index]) }
+func (x *Exchange) SetTenant(t *routetable.CompiledTenant) {
+	x.UseTenant(x.Route.Table.Tenants[t.Index])
+}
 
 // UseTenant sets the tenant, and its priority if it has one.
 func (x *Exchange) UseTenant(t *live.Tenant) {
@@ -477,12 +479,12 @@ func (x *Exchange) UseTenant(t *live.Tenant) {
 	}
 }
 
-// TenantRule returns the tenant of the request, or nil.
-func (d *Decision) TenantRule() *routetable.TenantRule {
+// CompiledTenant returns the tenant of the request, or nil.
+func (d *Decision) CompiledTenant() *routetable.CompiledTenant {
 	if d.Tenant == nil {
 		return nil
 	}
-	return d.Tenant.TenantRule
+	return d.Tenant.CompiledTenant
 }
 
 // Rank returns the rank of the request in the queue for a connection.

@@ -34,7 +34,7 @@ func (x *Exchange) DetectGRPC() {
 }
 
 // IsStatusInTrailers reports whether the status of the call will follow in the trailers.
-func (x *Exchange) IsStatusInTrailers(kind failover.Kind) bool {
+func (x *Exchange) IsStatusInTrailers(kind failover.OutcomeKind) bool {
 	return x.GRPC &&
 		kind == failover.OK &&
 		x.Result.GRPCStatus == grpc.Unset &&

@@ -35,7 +35,7 @@ func (x *Exchange) FieldsFor(name string) []message.Field {
 // IsReplacedByAuth reports whether authentication replaces or removes the client's header called name.
 func (x *Exchange) IsReplacedByAuth(name []byte) bool {
 	isNamed := func(replaced string) bool { return message.SharesVariable(name, replaced) }
-	return slices.ContainsFunc(x.AuthHeaders, isNamed) || credentials.ImitatesHeader(x.Rule.Rule, name)
+	return slices.ContainsFunc(x.AuthHeaders, isNamed) || credentials.ImitatesHeader(x.Route.CompiledRoute, name)
 }
 
 // Cookie returns the value of the cookie called name. Like Header, it prefers the auth service to the client.

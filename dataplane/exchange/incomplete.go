@@ -10,7 +10,7 @@ import (
 // IncompleteOutcome returns the outcome for an endpoint that aborted a response with err. It is no
 // failure if the endpoint refused the stream or closed the connection in an orderly way. If a lost
 // connection had several requests, only the first counts.
-func IncompleteOutcome(err error) failover.Kind {
+func IncompleteOutcome(err error) failover.OutcomeKind {
 	if reset, ok := errors.AsType[*http2.ResetError](err); ok && reset.Code == http2.RefusedStream {
 		return failover.Canceled
 	}
@@ -22,7 +22,7 @@ func IncompleteOutcome(err error) failover.Kind {
 
 // IncompleteError is the error of a response that ended early, after its head was forwarded.
 type IncompleteError struct {
-	Kind failover.Kind
+	Kind failover.OutcomeKind
 	Err  error
 }
 
@@ -33,7 +33,7 @@ func (e *IncompleteError) Error() string { return "incomplete response: " + e.Er
 func (e *IncompleteError) Unwrap() error { return e.Err }
 
 // IsIncomplete reports whether err is an IncompleteError, and returns the outcome for the endpoint.
-func IsIncomplete(err error) (failover.Kind, bool) {
+func IsIncomplete(err error) (failover.OutcomeKind, bool) {
 	if err == nil {
 		return failover.OK, false
 	}
@@ -43,7 +43,7 @@ func IsIncomplete(err error) (failover.Kind, bool) {
 // incompleteKind is not inlined, so that IsIncomplete can be, whose error is nearly always nil.
 //
 //go:noinline
-func incompleteKind(err error) (failover.Kind, bool) {
+func incompleteKind(err error) (failover.OutcomeKind, bool) {
 	if c, ok := errors.AsType[*IncompleteError](err); ok {
 		return c.Kind, true
 	}

@@ -20,7 +20,7 @@ import (
 func appendSubject(
 	dst []byte,
 	key []routetable.KeyPart,
-	tenant *routetable.TenantRule,
+	tenant *routetable.CompiledTenant,
 	appendPart partAppender,
 ) []byte {
 	for i, part := range key {
@@ -41,7 +41,7 @@ type partAppender func(dst []byte, part routetable.KeyPart) []byte
 
 // AppendLimitSubject appends the value of key for the request.
 func (x *Exchange) AppendLimitSubject(dst []byte, key []routetable.KeyPart) []byte {
-	return appendSubject(dst, key, x.TenantRule(), x.appendKeyPart)
+	return appendSubject(dst, key, x.CompiledTenant(), x.appendKeyPart)
 }
 
 func (x *Exchange) appendKeyPart(dst []byte, part routetable.KeyPart) []byte {
@@ -52,7 +52,7 @@ func (x *Exchange) appendKeyPart(dst []byte, part routetable.KeyPart) []byte {
 	case routetable.KeyHeader:
 		dst = append(dst, x.countedHeader(part.Header)...)
 	case routetable.KeyRoute:
-		dst = append(dst, x.Rule.Name...)
+		dst = append(dst, x.Route.Name...)
 	case routetable.KeyClaim:
 		values := x.Claim(part.Claim)
 		dst = binary.AppendUvarint(dst, uint64(len(values)))
@@ -70,18 +70,22 @@ func (x *Exchange) countedHeader(name string) []byte {
 	if found || len(x.QueryKeys) == 0 {
 		return value
 	}
-	return credentials.KeyInPlaceOf(name, x.Rule.Rule, x.QueryKeys)
+	return credentials.KeyInPlaceOf(name, x.Route.CompiledRoute, x.QueryKeys)
 }
 
 // ParseLimitSubject is like LimitSubjectOf, for a client whose tenant, if it has one, is in the route table.
 func ParseLimitSubject(key []routetable.KeyPart, values map[string]string) (subject []byte, err error) {
-	return LimitSubjectOf(key, &routetable.TenantRule{Name: values["tenant"]}, values)
+	return LimitSubjectOf(key, &routetable.CompiledTenant{Name: values["tenant"]}, values)
 }
 
 // LimitSubjectOf returns what AppendLimitSubject would append for a request of a tenant, which may be nil. values has
 // a value for each part of the key, under the name that LimitSubjectName shows. The error quotes no value, because it
 // may be a credential.
-func LimitSubjectOf(key []routetable.KeyPart, tenant *routetable.TenantRule, values map[string]string) ([]byte, error) {
+func LimitSubjectOf(
+	key []routetable.KeyPart,
+	tenant *routetable.CompiledTenant,
+	values map[string]string,
+) ([]byte, error) {
 	if err := checkKeyValues(key, values); err != nil {
 		return nil, err
 	}
@@ -164,7 +168,7 @@ func (x *Exchange) LimitSubjectName(key []routetable.KeyPart) string {
 			b = append(append(b, part.Header...), '=')
 			b = strconv.AppendQuoteToASCII(b, string(value))
 		case routetable.KeyRoute:
-			b = append(append(b, "route="...), x.Rule.Name...)
+			b = append(append(b, "route="...), x.Route.Name...)
 		case routetable.KeyClaim:
 			b = append(append(append(b, "claim:"...), part.Claim...), '=')
 			b = strconv.AppendQuoteToASCII(b, strings.Join(x.Claim(part.Claim), ","))

@@ -2,14 +2,14 @@ package exchange
 
 import "github.com/meshgw/meshgw/routetable"
 
-// Route returns the route that the client's request has matched, on this gateway or on the gateway that has forwarded
+// ClientRoute returns the route that the client's request has matched, on this gateway or on the gateway that has forwarded
 // it. It returns nil if no route is known.
-func (x *Exchange) Route() *routetable.Rule {
+func (x *Exchange) ClientRoute() *routetable.CompiledRoute {
 	switch {
 	case x.Forwarded != nil:
 		return x.ForwarderRule
-	case x.Rule != nil:
-		return x.Rule.Rule
+	case x.Route != nil:
+		return x.Route.CompiledRoute
 	}
 	return nil
 }

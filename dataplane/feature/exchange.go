@@ -10,7 +10,7 @@ import (
 // the request, because the upstream never receives it.
 func RespondForTarget(x *exchange.Exchange) {
 	if own := x.Target.Rule; own != nil {
-		x.Rule = own
+		x.Route = own
 	}
 	x.Target = nil
 }

@@ -63,11 +63,11 @@ type Feature struct {
 	// until the table changes. Build must not block, and its result may be discarded. Keep state in the
 	// feature, and do slow work in Prepare.
 	// During a trial, a route can have two rules with the same name.
-	Build func(rule *routetable.Rule) (Filter, error)
+	Build func(rule *routetable.CompiledRoute) (Filter, error)
 
 	// BuildAuth is like Build, for one element of the rule's auth. It returns nil if the element is
 	// another method of authentication.
-	BuildAuth func(rule *routetable.Rule, method *routetable.Auth) (AuthMethod, error)
+	BuildAuth func(rule *routetable.CompiledRoute, method *routetable.Auth) (AuthMethod, error)
 
 	// Intercept sees every request of a client that is neither banned nor denied by the table's access
 	// list. The request has no rule yet. Intercept may respond or reject like Filter.Request. It must
@@ -83,7 +83,7 @@ type Feature struct {
 	// Diverts reports whether Intercept now takes requests from a rule because an operator has asked for it. The
 	// doctor does not judge the traffic of such a rule. rule is nil for the requests without a route, which include
 	// the intercepted requests.
-	Diverts func(rule *routetable.Rule) bool
+	Diverts func(rule *routetable.CompiledRoute) bool
 
 	// ErrorBody is called before the gateway sends an error of its own, which is x.Result.Problem. A result
 	// other than nil supplies the status, body and content headers, and must have no Stream. x.Rule may be
@@ -97,11 +97,11 @@ type Feature struct {
 
 	// Lacks returns what this node lacks to serve the rules, such as a file. It is called before a change
 	// is applied, and a mistake that is not a warning refuses the change. It must not use Host.Proxy.
-	Lacks func(rules []*routetable.Rule) []api.Mistake
+	Lacks func(rules []*routetable.CompiledRoute) []api.Mistake
 
 	// Missing returns why a rule of the table in use does not work on this node now, or the empty string. The
 	// status and the doctor show the reason. Missing must not block.
-	Missing func(rule *routetable.Rule) string
+	Missing func(rule *routetable.CompiledRoute) string
 
 	// Problems describes recent failures in spite of which the routes are served, such as a failed call to another
 	// service. The status and the doctor show them. Problems must not block.

@@ -107,6 +107,6 @@ type Subrequest struct {
 type Limiter interface {
 	Key(l *quota.Limit, subject []byte) quota.Key
 	Name(k quota.Key, subject string)
-	Take(asks []quota.Ask) quota.Decision
+	Take(asks []quota.Cost) quota.Decision
 	Wait(t quota.Ticket, gone func() bool) quota.Decision
 }

@@ -86,14 +86,14 @@ const certHeaderPrefix = "ssl-client-"
 // isReplacedCertHeader reports whether the route sets or removes a header that describes the client certificate. An auth
 // service may trust such a header, so it must not get the client's own value.
 func isReplacedCertHeader(x *exchange.Exchange, f *message.Field) bool {
-	return message.HasPrefixFold(f.Name, certHeaderPrefix) && live.IsWithheld(x.Rule.RequestHeaders, f)
+	return message.HasPrefixFold(f.Name, certHeaderPrefix) && live.IsWithheld(x.Route.RequestHeaders, f)
 }
 
 // appendForwardedToAuth appends the X-Forwarded and ssl-client headers, with the values that the route sets for
 // the upstream: auth services use them, too.
 func (h *Writer) appendForwardedToAuth(b []byte, x *exchange.Exchange) []byte {
 	var set live.GatewayHeaders
-	if edit := x.Rule.RequestHeaders; edit != nil {
+	if edit := x.Route.RequestHeaders; edit != nil {
 		for i := range edit.Set {
 			f := &edit.Set[i]
 			isForwarded := strings.HasPrefix(f.Name, "x-forwarded-") && live.GatewayHeader(f.Name) != 0
@@ -121,7 +121,7 @@ func (h *Writer) sentToAuthService(x *exchange.Exchange, f *message.Field) bool 
 
 // isUnderscoredForAuth reports whether an auth service gets f although its name has an underscore.
 func isUnderscoredForAuth(x *exchange.Exchange, f *message.Field) bool {
-	if f.ID != message.Underscored || !x.Rule.UnderscoresInHeaders {
+	if f.ID != message.Underscored || !x.Route.UnderscoresInHeaders {
 		return false
 	}
 	return !isWithheldFromAuth(f.Name) && !isImitation(x, f.Name)
@@ -139,7 +139,7 @@ func isWithheldFromAuth(name []byte) bool {
 // appendAuthFields appends the headers for the upstream from auth services.
 func appendAuthFields(b []byte, x *exchange.Exchange, e *endpoint.Endpoint) []byte {
 	for i := range x.AuthUpstreamFields {
-		if f := &x.AuthUpstreamFields[i]; !live.IsEdited(x.Rule.RequestHeaders, f.Name) {
+		if f := &x.AuthUpstreamFields[i]; !live.IsEdited(x.Route.RequestHeaders, f.Name) {
 			b = appendClientField(b, x, e, f)
 		}
 	}

@@ -25,7 +25,7 @@ func IsPreflight(method []byte, request []message.Field) []byte {
 
 // AppendResponse appends the headers of the rule for the origin of the request; only Vary if it is not
 // allowed. fields are those of the response.
-func AppendCORS(fields []message.Field, c *routetable.CORSRule, request []message.Field) []message.Field {
+func AppendCORS(fields []message.Field, c *routetable.CompiledCORS, request []message.Field) []message.Field {
 	fields, allowed := appendOrigin(fields, c, request)
 	if !allowed {
 		return fields
@@ -41,7 +41,7 @@ func AppendCORS(fields []message.Field, c *routetable.CORSRule, request []messag
 // therefore either has Vary, or is the same for all requests (Fetch, "CORS protocol and HTTP caches").
 func appendOrigin(
 	fields []message.Field,
-	c *routetable.CORSRule,
+	c *routetable.CompiledCORS,
 	request []message.Field,
 ) (all []message.Field, allowed bool) {
 	if c.AnyOrigin && !c.Credentials {
@@ -61,7 +61,7 @@ func appendOrigin(
 
 // exposedFields returns the names of the headers that scripts may read. With credentials "*" is not
 // a wildcard for browsers, so all headers of the response are listed.
-func exposedFields(c *routetable.CORSRule, fields []message.Field) []byte {
+func exposedFields(c *routetable.CompiledCORS, fields []message.Field) []byte {
 	if c.ExposeHeaders != "*" || !c.Credentials {
 		return message.UnsafeBytes(c.ExposeHeaders)
 	}
@@ -83,7 +83,7 @@ func exposedFields(c *routetable.CORSRule, fields []message.Field) []byte {
 // requested names are listed.
 func AppendPreflight(
 	fields []message.Field,
-	c *routetable.CORSRule,
+	c *routetable.CompiledCORS,
 	request []message.Field,
 	method []byte,
 ) []message.Field {
@@ -119,7 +119,7 @@ func AppendPreflight(
 }
 
 // allowsOrigin reports whether c allows origin. Schemes and hosts are case-insensitive.
-func allowsOrigin(c *routetable.CORSRule, origin []byte) bool {
+func allowsOrigin(c *routetable.CompiledCORS, origin []byte) bool {
 	for _, admitted := range c.Origins {
 		if message.EqualFold(origin, admitted) {
 			return true

@@ -20,7 +20,7 @@ func goesToCredentialedUpstream(x *exchange.Exchange, e *endpoint.Endpoint) bool
 func removeClientCredentials(head []byte, from int, x *exchange.Exchange) []byte {
 	return removeLines(head, from, func(name []byte) bool {
 		carriesKey := func(a routetable.Auth) bool { return a.APIKey != nil && message.EqualFold(name, a.APIKey.Header) }
-		return message.EqualFold(name, "authorization") || slices.ContainsFunc(x.Rule.Rule.Auth, carriesKey)
+		return message.EqualFold(name, "authorization") || slices.ContainsFunc(x.Route.CompiledRoute.Auth, carriesKey)
 	})
 }
 

@@ -28,14 +28,14 @@ func (h *Writer) clientFields(x *exchange.Exchange, e *endpoint.Endpoint) (field
 		return x.Fields, ""
 	}
 	to, err := canonical.ParseTarget(nil, x.Fields[i].Value)
-	route := x.Route()
+	route := x.ClientRoute()
 	keepsOrigin := route != nil && route.KeepsDestination
 	switch {
 	case err != nil, to.HasQuery:
 		return x.Fields, ""
 	case to.Scheme != "" && !namesOwnHost(x, to.Authority, to.Scheme, keepsOrigin):
 		return x.Fields, ""
-	case x.Rule.RewritesPath() && !inMatchedPrefix(x, to.Path):
+	case x.Route.RewritesPath() && !inMatchedPrefix(x, to.Path):
 		return x.Fields, ""
 	}
 	var value []byte
@@ -51,11 +51,11 @@ func (h *Writer) clientFields(x *exchange.Exchange, e *endpoint.Endpoint) (field
 	switch {
 	case setsScriptName(x):
 		fields[i].Value = append(value, to.Sent...)
-	case x.Rule.HasURLTemplate():
-		path, _, _ := bytes.Cut(x.Rule.AppendTarget(nil, h.templateOrigin(x, to.Sent)), []byte("?"))
-		fields[i].Value = slices.Concat(value, []byte(e.Address.BasePath), path)
+	case x.Route.HasURLTemplate():
+		path, _, _ := bytes.Cut(x.Route.AppendTarget(nil, h.templateOrigin(x, to.Sent)), []byte("?"))
+		fields[i].Value = slices.Concat(value, []byte(e.Configured.BasePath), path)
 	default:
-		fields[i].Value = appendPath(x, append(value, e.Address.BasePath...), to.Sent)
+		fields[i].Value = appendPath(x, append(value, e.Configured.BasePath...), to.Sent)
 	}
 	if port != "" { // a request from another gateway has that gateway's header
 		fields = slices.DeleteFunc(fields, func(f message.Field) bool {
@@ -78,7 +78,7 @@ func namesOwnHost(x *exchange.Exchange, authority []byte, scheme string, keepsOr
 // setsScriptName reports whether the route tells the server its public prefix in X-Script-Name. Such a server removes
 // the prefix from Destination itself.
 func setsScriptName(x *exchange.Exchange) bool {
-	edit := x.Rule.RequestHeaders
+	edit := x.Route.RequestHeaders
 	isScriptName := func(f routetable.Field) bool { return strings.EqualFold(f.Name, "x-script-name") }
 	return edit != nil && (slices.ContainsFunc(edit.Set, isScriptName) || slices.ContainsFunc(edit.Add, isScriptName))
 }
@@ -89,7 +89,7 @@ func setsScriptName(x *exchange.Exchange) bool {
 func (h *Writer) impliedPort(x *exchange.Exchange, e *endpoint.Endpoint, scheme string) string {
 	_, explicit, _ := canonical.ParseHost(nil, h.appendHost(nil, x, e))
 	switch {
-	case explicit != 0, x.ReplacedHeaders&live.HeaderForwardedPort != 0 && !forwardsRequestPort(x.Rule.RequestHeaders):
+	case explicit != 0, x.ReplacedHeaders&live.HeaderForwardedPort != 0 && !forwardsRequestPort(x.Route.RequestHeaders):
 		return ""
 	case scheme == e.Scheme() && SchemeOf(x.HTTPS) == scheme && x.Proxied.Port == 0:
 		return ""

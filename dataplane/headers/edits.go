@@ -31,7 +31,7 @@ func (h *Writer) appendEditedFields(b []byte, x *exchange.Exchange, edit *routet
 
 // editResponse applies the rule's response_headers to fields, in place. What it sets and adds comes last.
 func (h *Writer) editResponse(x *exchange.Exchange, fields []message.Field) []message.Field {
-	edit := x.Rule.ResponseHeaders.ForStatus(x.Result.Status)
+	edit := x.Route.ResponseHeaders.ForStatus(x.Result.Status)
 	errorType, isError := typeOfError(fields, edit)
 	kept := live.WithoutEdited(fields, edit)
 	if x.Result.Status != 304 { // the headers of a 304 replace those that the client has stored

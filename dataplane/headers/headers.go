@@ -87,9 +87,9 @@ func (v *viaLines) of(protocol string) []byte {
 func (h *Writer) BuildRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 	b := append(x.Scratch.Request[:0], x.Method...)
 	b = append(b, ' ')
-	b = append(b, e.Address.BasePath...) // empty for a gateway, which adds its own
-	if x.Rule.HasURLTemplate() {
-		b = x.Rule.AppendTarget(b, h.templateOrigin(x, x.UpstreamPath))
+	b = append(b, e.Configured.BasePath...) // empty for a gateway, which adds its own
+	if x.Route.HasURLTemplate() {
+		b = x.Route.AppendTarget(b, h.templateOrigin(x, x.UpstreamPath))
 	} else {
 		b = appendPath(x, b, x.UpstreamPath)
 		if x.HasQuery {
@@ -101,7 +101,7 @@ func (h *Writer) BuildRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 		b = appendPassedKeys(b, x)
 	}
 	b = append(b, " HTTP/1.1\r\nHost: "...)
-	if e.HostHeader == "" && x.Rule.RewriteHost == "" && len(x.Authority) > 0 { // the usual case; saves a call
+	if e.HostHeader == "" && x.Route.RewriteHost == "" && len(x.Authority) > 0 { // the usual case; saves a call
 		b = append(b, x.Authority...)
 	} else {
 		b = h.appendHost(b, x, e)
@@ -114,7 +114,7 @@ func (h *Writer) BuildRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 		b = removeClientCredentials(b, firstField, x)
 	}
 	replaced := x.ReplacedHeaders
-	edit := x.Rule.RequestHeaders
+	edit := x.Route.RequestHeaders
 	if port != "" {
 		b = append(append(append(b, "x-forwarded-port: "...), port...), "\r\n"...)
 		replaced |= live.HeaderForwardedPort
@@ -148,20 +148,20 @@ func (h *Writer) appendHost(b []byte, x *exchange.Exchange, e *endpoint.Endpoint
 	switch {
 	case e.HostHeader != "":
 		return append(b, e.HostHeader...)
-	case x.Rule.RewriteHost != "":
+	case x.Route.RewriteHost != "":
 		return h.appendRewrittenHost(b, x)
 	case len(x.Authority) > 0:
 		return append(b, x.Authority...)
 	}
-	return append(b, e.Address.HostPort...)
+	return append(b, e.Configured.HostPort...)
 }
 
 // appendPath appends the path for the endpoint: the received one, with the rewrites of the rule.
 func appendPath(x *exchange.Exchange, b, received []byte) []byte {
-	if !x.Rule.RewritesPath() {
+	if !x.Route.RewritesPath() {
 		return append(b, received...)
 	}
-	return x.Rule.RewritePath(b, received, PrefixIn(x, received))
+	return x.Route.RewritePath(b, received, PrefixIn(x, received))
 }
 
 // PrefixIn returns the length of the prefix that the rule has matched in the received path.
@@ -188,7 +188,7 @@ func (h *Writer) appendClientFields(
 		switch f.ID {
 		case message.Other, message.ClientIdentity, message.ContentType, message.Date, message.Via:
 		case message.GRPCTimeout:
-			if !x.GRPCDeadline.IsZero() && !live.IsEdited(x.Rule.RequestHeaders, f.Name) {
+			if !x.GRPCDeadline.IsZero() && !live.IsEdited(x.Route.RequestHeaders, f.Name) {
 				b = x.AppendGRPCTimeout(b)
 				continue
 			}
@@ -209,7 +209,7 @@ func (h *Writer) appendClientFields(
 				continue
 			}
 		case message.MaxForwards:
-			if string(x.Method) == "OPTIONS" && !live.IsEdited(x.Rule.RequestHeaders, f.Name) {
+			if string(x.Method) == "OPTIONS" && !live.IsEdited(x.Route.RequestHeaders, f.Name) {
 				b = appendMaxForwards(b, f.Value)
 				continue
 			}
@@ -224,7 +224,7 @@ func (h *Writer) appendClientFields(
 			}
 		}
 		if !message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) &&
-			!live.IsWithheld(x.Rule.RequestHeaders, f) &&
+			!live.IsWithheld(x.Route.RequestHeaders, f) &&
 			!x.IsReplacedByAuth(f.Name) {
 			if x.HiddenCookies != "" && message.EqualFold(f.Name, "cookie") {
 				b = appendVisibleCookies(b, f, x.HiddenCookies)
@@ -325,10 +325,10 @@ func MayOmitLength(method []byte) bool {
 // are prepared, unless the rule may change them or another gateway has sent some.
 func (h *Writer) RelayedFields(x *exchange.Exchange) ([]message.Field, *exchange.PreparedHeaders) {
 	from := x.Attempt.Response.Fields
-	if x.Rule.CORS != nil ||
-		x.Rule.ResponseHeaders != nil ||
-		x.Rule.ResponseCookies != nil ||
-		x.Rule.RewritesLocation() ||
+	if x.Route.CORS != nil ||
+		x.Route.ResponseHeaders != nil ||
+		x.Route.ResponseCookies != nil ||
+		x.Route.RewritesLocation() ||
 		x.Attempt.Endpoint.Gateway != "" {
 		return h.UpstreamFields(x, from), nil
 	}
@@ -352,14 +352,14 @@ func (h *Writer) ResponseFields(x *exchange.Exchange, own, from []message.Field)
 // UpstreamFields is like ResponseFields for a response that an upstream has made, even if a cache has stored it since.
 // Only such a response is subject to the rule's response_location.
 func (h *Writer) UpstreamFields(x *exchange.Exchange, from []message.Field) []message.Field {
-	return h.responseFields(x, nil, from, x.Rule.RewritesLocation())
+	return h.responseFields(x, nil, from, x.Route.RewritesLocation())
 }
 
 func (h *Writer) responseFields(x *exchange.Exchange, own, from []message.Field, editsLocation bool) []message.Field {
 	cors := corsOf(x)
 	older := sendsXRateLimit(x)
 	fields, dated := appendRelayed(append(x.Scratch.ResponseFields[:0], own...), x, from, cors != nil, older)
-	if x.Rule != nil && x.Rule.ResponseCookies != nil {
+	if x.Route != nil && x.Route.ResponseCookies != nil {
 		editCookies(x, fields)
 	}
 	if editsLocation {
@@ -379,7 +379,7 @@ func (h *Writer) responseFields(x *exchange.Exchange, own, from []message.Field,
 		every := slices.DeleteFunc(fields[len(own):], func(f message.Field) bool { return HasField(own, f.Name) })
 		fields = fields[:len(own)+len(every)]
 	}
-	if x.Rule != nil && x.Rule.ResponseHeaders != nil {
+	if x.Route != nil && x.Route.ResponseHeaders != nil {
 		fields = h.editResponse(x, fields)
 	}
 	x.Scratch.ResponseFields = fields

@@ -14,7 +14,7 @@ import (
 func (h *Writer) BuildTCPRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 	const start = "GET / HTTP/1.1\r\nconnection: upgrade\r\nupgrade: " + link.TCPUpgrade + "\r\nhost: "
 	b := append(x.Scratch.Request[:0], start...)
-	b = append(append(b, e.Address.HostPort...), "\r\nx-request-id: "...)
+	b = append(append(b, e.Configured.HostPort...), "\r\nx-request-id: "...)
 	b = append(append(b, x.RequestID...), "\r\n"...)
 	x.Scratch.Request = append(h.appendLink(b, x, e), "\r\n"...)
 }
@@ -26,16 +26,16 @@ func (h *Writer) appendLink(b []byte, x *exchange.Exchange, e *endpoint.Endpoint
 		Node:      h.gatewayHeaders.node[0].Value,
 		Region:    h.gatewayHeaders.node[1].Value,
 		Upstream:  []byte(x.Target.Upstream.Name),
-		Route:     []byte(x.Rule.Name),
+		Route:     []byte(x.Route.Name),
 		Version:   h.table.Load().Compiled.Version(),
 		Priority:  x.Priority,
 		Attempt:   x.Attempt.Count,
 		Client:    x.Client,
 		Hash:      x.Attempt.Hash,
-		Endpoints: x.Target.Upstream.Digest(e.Address.Region),
+		Endpoints: x.Target.Upstream.Digest(e.Configured.Region),
 	}
 	cookie := []byte("cookie")
-	if x.StickyEndpoint != nil && (live.IsEdited(x.Rule.RequestHeaders, cookie) || x.IsReplacedByAuth(cookie)) {
+	if x.StickyEndpoint != nil && (live.IsEdited(x.Route.RequestHeaders, cookie) || x.IsReplacedByAuth(cookie)) {
 		l.Session = []byte(h.sticky.Cookies(x.Target.Upstream).Values[x.StickyEndpoint])
 	}
 	if u := x.Target.Upstream; u.Trial != "" {
@@ -47,7 +47,7 @@ func (h *Writer) appendLink(b []byte, x *exchange.Exchange, e *endpoint.Endpoint
 	if x.Attempt.Timeout > 0 {
 		l.Deadline = x.Attempt.Timeout - time.Since(x.Start)
 	}
-	l.TCP = x.Rule.TCP
+	l.TCP = x.Route.TCP
 	if l.TCP {
 		from, to := x.TCPAddresses()
 		l.ClientPort = from.Port()

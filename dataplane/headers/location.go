@@ -13,7 +13,7 @@ func (h *Writer) editLocation(x *exchange.Exchange, fields []message.Field) {
 	for i := range fields {
 		if f := &fields[i]; message.EqualFold(f.Name, "location") {
 			begin := len(x.Scratch.EditValues)
-			x.Scratch.EditValues = x.Rule.RewriteLocation(x.Scratch.EditValues, f.Value, appendPart)
+			x.Scratch.EditValues = x.Route.RewriteLocation(x.Scratch.EditValues, f.Value, appendPart)
 			f.Value = x.Scratch.EditValues[begin:]
 		}
 	}

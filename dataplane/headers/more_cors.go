@@ -7,15 +7,15 @@ import (
 )
 
 // corsOf returns the CORS settings that apply to the response, or nil.
-func corsOf(x *exchange.Exchange) *routetable.CORSRule {
-	if x.Rule == nil {
+func corsOf(x *exchange.Exchange) *routetable.CompiledCORS {
+	if x.Route == nil {
 		return x.InterceptedCORS
 	}
-	return x.Rule.CORS
+	return x.Route.CORS
 }
 
 // appendCORS appends the CORS headers of the rule for the request.
-func appendCORS(x *exchange.Exchange, rule *routetable.CORSRule, fields []message.Field) []message.Field {
+func appendCORS(x *exchange.Exchange, rule *routetable.CompiledCORS, fields []message.Field) []message.Field {
 	if x.Preflight {
 		return AppendPreflight(fields, rule, x.Fields, IsPreflight(x.Method, x.Fields))
 	}

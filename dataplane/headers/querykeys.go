@@ -9,7 +9,7 @@ import (
 
 // appendPassedKeys appends the API keys of a route with pass_query to a request line that ends with the target.
 func appendPassedKeys(line []byte, x *exchange.Exchange) []byte {
-	passed := credentials.PassedKeys(x.Rule.Rule, x.QueryKeys)
+	passed := credentials.PassedKeys(x.Route.CompiledRoute, x.QueryKeys)
 	switch {
 	case len(passed) == 0:
 		return line

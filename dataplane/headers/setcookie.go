@@ -16,7 +16,7 @@ func editCookies(x *exchange.Exchange, fields []message.Field) {
 	for i := range fields {
 		if f := &fields[i]; message.EqualFold(f.Name, "set-cookie") {
 			begin := len(x.Scratch.EditValues)
-			x.Scratch.EditValues = appendSetCookie(x.Scratch.EditValues, f.Value, x.Rule.ResponseCookies)
+			x.Scratch.EditValues = appendSetCookie(x.Scratch.EditValues, f.Value, x.Route.ResponseCookies)
 			f.Value = x.Scratch.EditValues[begin:]
 		}
 	}

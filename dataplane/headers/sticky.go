@@ -36,7 +36,7 @@ func (h *Writer) markSession(fields []message.Field, x *exchange.Exchange) []mes
 	default:
 		h.wrapSessionID(fields, x, sticky.Header)
 	}
-	if len(x.Result.StickyCookies) > 0 && x.Rule.Spec != nil {
+	if len(x.Result.StickyCookies) > 0 && x.Route.Spec != nil {
 		h.endOtherSessions(x)
 	}
 	return fields
@@ -74,8 +74,8 @@ func (h *Writer) appendCookie(fields []message.Field, x *exchange.Exchange) []me
 // Otherwise the client would return to its old session when such an upstream gets requests again. Cookies that the
 // route file names are left alone, because the user decides by their names whether they replace each other.
 func (h *Writer) endOtherSessions(x *exchange.Exchange) {
-	for i := range x.Rule.Spec.Split {
-		u := x.Rule.Table.UpstreamByName[x.Rule.Spec.Split[i].Upstream]
+	for i := range x.Route.Spec.Split {
+		u := x.Route.Table.UpstreamByName[x.Route.Spec.Split[i].Upstream]
 		if u == nil || u.Name == x.Target.Upstream.Name {
 			continue
 		}

@@ -72,7 +72,7 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 	case routetable.RequestHost:
 		return append(b, x.Host...)
 	case routetable.RequestSubdomain:
-		return append(b, x.Rule.Subdomain(x.Host)...)
+		return append(b, x.Route.Subdomain(x.Host)...)
 	case routetable.RequestAuthority:
 		return append(b, x.Authority...)
 	case routetable.RequestPath:
@@ -105,7 +105,7 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 	case routetable.ClientIP:
 		return x.Client.AppendTo(b)
 	case routetable.RouteName:
-		return append(b, x.Rule.Name...)
+		return append(b, x.Route.Name...)
 	case routetable.TenantName:
 		if x.Tenant != nil {
 			b = append(b, x.Tenant.Name...)

@@ -16,7 +16,7 @@ func keepsUnderscored(x *exchange.Exchange, f *message.Field, e *endpoint.Endpoi
 		return false
 	}
 	isMetadata := x.GRPC && e.Protocol() != routetable.HTTP1
-	mayKeep := x.Rule.UnderscoresInHeaders || isMetadata
+	mayKeep := x.Route.UnderscoresInHeaders || isMetadata
 	return mayKeep && !isImitation(x, f.Name) && !imitatesCredential(x, f.Name, e)
 }
 
@@ -32,7 +32,7 @@ func isImitation(x *exchange.Exchange, name []byte) bool {
 		message.SharesVariable(name, x.SessionHeader) {
 		return true
 	}
-	edit := x.Rule.RequestHeaders
+	edit := x.Route.RequestHeaders
 	if edit == nil {
 		return false
 	}
@@ -54,6 +54,6 @@ func imitatesCredential(x *exchange.Exchange, name []byte, e *endpoint.Endpoint)
 		return a.APIKey != nil && message.SharesVariable(name, a.APIKey.Header)
 	}
 	own := x.Target.Upstream.Spec.Credentials
-	return slices.ContainsFunc(x.Rule.Rule.Auth, carriesKey) ||
+	return slices.ContainsFunc(x.Route.CompiledRoute.Auth, carriesKey) ||
 		(own != nil && message.SharesVariable(name, string(message.AppendLower(nil, []byte(own.Header)))))
 }

@@ -24,8 +24,8 @@ func (h *Writer) templateOrigin(x *exchange.Exchange, received []byte) *routetab
 }
 
 func (h *Writer) appendRewrittenHost(b []byte, x *exchange.Exchange) []byte {
-	if !x.Rule.HasURLTemplate() {
-		return append(b, x.Rule.RewriteHost...)
+	if !x.Route.HasURLTemplate() {
+		return append(b, x.Route.RewriteHost...)
 	}
-	return x.Rule.AppendHost(b, h.Origin(x))
+	return x.Route.AppendHost(b, h.Origin(x))
 }

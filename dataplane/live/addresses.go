@@ -71,7 +71,7 @@ func (a *AddressBook) refresh(now time.Time) {
 
 // setHosts sets the host names to look up: those of endpoints that this node connects to. old is the previous
 // table, or nil.
-func (a *AddressBook) setHosts(services []*routetable.Service, old *Table) {
+func (a *AddressBook) setHosts(services []*routetable.CompiledUpstream, old *Table) {
 	names := map[string]bool{}
 	for _, service := range services {
 		if old != nil && a.hasCurrentPlaces(old.UpstreamByName[service.Name], service) {
@@ -142,7 +142,7 @@ func (a *AddressBook) appendSet(
 
 // onlyNodes returns the nodes that can serve a service in a region, if all its addresses there are in sets that are only
 // for one node. It returns nil if any node of the region will do.
-func (a *AddressBook) onlyNodes(service *routetable.Service, region string) (nodes []string) {
+func (a *AddressBook) onlyNodes(service *routetable.CompiledUpstream, region string) (nodes []string) {
 	for _, address := range service.Endpoints {
 		if !address.Set && address.Region == region {
 			return nil
@@ -166,7 +166,7 @@ func (a *AddressBook) onlyNodes(service *routetable.Service, region string) (nod
 
 // hadSetIn reports whether an endpoint set of a service has ever had a part in a region. The sets are replicated, so a
 // node knows that even if it has started after the part was emptied or removed.
-func (a *AddressBook) hadSetIn(service *routetable.Service, region string) bool {
+func (a *AddressBook) hadSetIn(service *routetable.CompiledUpstream, region string) bool {
 	history, ok := a.EndpointSets.(setHistory)
 	return ok && slices.ContainsFunc(service.Endpoints, func(address routetable.Address) bool {
 		isElsewhere := address.Region != "" && address.Region != region
@@ -186,7 +186,7 @@ func (a *AddressBook) whyEmpty(address routetable.Address) string {
 }
 
 // resolves reports whether an endpoint has a host name whose addresses are looked up.
-func (a *AddressBook) resolves(service *routetable.Service, address routetable.Address) bool {
+func (a *AddressBook) resolves(service *routetable.CompiledUpstream, address routetable.Address) bool {
 	if address.SRV || address.Set || address.Socket != "" {
 		return false
 	}
@@ -211,8 +211,8 @@ type usedSet struct {
 
 // hasCurrentPlaces reports whether u, which may be nil, is known to have the places that the service has now. It
 // expands no set, so that the change of one set among thousands stays cheap. It is false if the places depend on DNS.
-func (a *AddressBook) hasCurrentPlaces(u *Upstream, service *routetable.Service) bool {
-	if u == nil || u.Service != service || u.sources.usesDNS {
+func (a *AddressBook) hasCurrentPlaces(u *Upstream, service *routetable.CompiledUpstream) bool {
+	if u == nil || u.CompiledUpstream != service || u.sources.usesDNS {
 		return false
 	}
 	return !slices.ContainsFunc(u.sources.sets, func(set usedSet) bool {
@@ -227,8 +227,8 @@ func isSameSlice[E any](a, b []E) bool {
 // places returns the places of a service's endpoints, and their sources. previous is the upstream of the previous
 // table, or nil.
 func (a *AddressBook) places(
-	service *routetable.Service, previous *Upstream,
-) (places []endpoint.Place, sources placeSources) {
+	service *routetable.CompiledUpstream, previous *Upstream,
+) (places []endpoint.Address, sources placeSources) {
 	addresses, sources := a.expandWithSources(service.Endpoints, service.Direct)
 	for _, address := range addresses {
 		var found []netip.Addr
@@ -237,13 +237,16 @@ func (a *AddressBook) places(
 			found = a.hosts.Addresses(address.Host)
 		}
 		if len(found) == 0 {
-			places = append(places, endpoint.Place{Address: address, Sharing: 1, Gone: a.hosts.IsGone(address.Host)})
+			places = append(
+				places,
+				endpoint.Address{Configured: address, Sharing: 1, Gone: a.hosts.IsGone(address.Host)},
+			)
 			continue
 		}
 		first := len(places)
 		existing := make([]*endpoint.Endpoint, len(found))
 		for i, ip := range found {
-			places = append(places, endpoint.Place{Address: address, IP: ip})
+			places = append(places, endpoint.Address{Configured: address, IP: ip})
 			existing[i] = previous.endpointAt(places[first+i])
 		}
 		endpoint.Share(places[first:], existing)
@@ -253,7 +256,7 @@ func (a *AddressBook) places(
 
 // weightScale returns a factor for all weights by which the parts of endpoints that share
 // one become whole numbers.
-func weightScale(places []endpoint.Place) int {
+func weightScale(places []endpoint.Address) int {
 	const maxScale = 1 << 12 // beyond it, weights are rounded
 	scale := 1
 	for _, p := range places {
@@ -267,10 +270,10 @@ func weightScale(places []endpoint.Place) int {
 // candidate returns e for a balancer, with its part of the endpoint's weight.
 func candidate(e *endpoint.Endpoint, scale int) failover.Candidate {
 	weight := 0
-	if e.Sharing > 0 && e.Address.Weight > 0 {
-		weight = max(1, int(math.Round(float64(e.Address.Weight)*float64(scale)/float64(e.Sharing))))
+	if e.Sharing > 0 && e.Configured.Weight > 0 {
+		weight = max(1, int(math.Round(float64(e.Configured.Weight)*float64(scale)/float64(e.Sharing))))
 	}
-	return failover.Candidate{Endpoint: e.State, Weight: weight, Priority: priorityLevel(&e.Address)}
+	return failover.Candidate{Endpoint: e.State, Weight: weight, Priority: priorityLevel(&e.Configured)}
 }
 
 func gcd(a, b int) int {

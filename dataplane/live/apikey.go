@@ -8,7 +8,11 @@ import (
 
 // IdentifyAPIKey is like TenantByAPIKey, but also returns the label of a stored key. An expired key has a label, but
 // no tenant.
-func (p *Table) IdentifyAPIKey(rule *routetable.Rule, header string, value []byte) (*Tenant, credentials.KeyLabel) {
+func (p *Table) IdentifyAPIKey(
+	rule *routetable.CompiledRoute,
+	header string,
+	value []byte,
+) (*Tenant, credentials.KeyLabel) {
 	t, label := p.identifyHash(rule, auth.HashKey(value)) // the stored hash may include the scheme
 	if t == nil && !label.Expired && header == "authorization" {
 		if token, ok := auth.Bearer(value); ok {
@@ -18,7 +22,7 @@ func (p *Table) IdentifyAPIKey(rule *routetable.Rule, header string, value []byt
 	return t, label
 }
 
-func (p *Table) identifyHash(rule *routetable.Rule, sum [32]byte) (*Tenant, credentials.KeyLabel) {
+func (p *Table) identifyHash(rule *routetable.CompiledRoute, sum [32]byte) (*Tenant, credentials.KeyLabel) {
 	t := p.tenantByHash(rule, sum)
 	labeler, hasLabels := p.stored.(credentials.KeyLabeler)
 	if !hasLabels || len(rule.Plans) == 0 || (t != nil && !t.IsStored()) {

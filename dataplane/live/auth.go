@@ -50,11 +50,11 @@ type AuthBuilder struct {
 
 	// Feature returns AuthMethod.Feature for a method, and the headers that the feature sets. If it is
 	// nil, no method is a feature.
-	Feature func(*routetable.Rule, *routetable.Auth) (method any, headers []string, err error)
+	Feature func(*routetable.CompiledRoute, *routetable.Auth) (method any, headers []string, err error)
 }
 
 // build makes the authentication of a rule of p. The result is not nil, even with an error.
-func (b *AuthBuilder) build(r *routetable.Rule, p *Table) (*Auth, error) {
+func (b *AuthBuilder) build(r *routetable.CompiledRoute, p *Table) (*Auth, error) {
 	a := &Auth{NeedsAll: r.Spec != nil && r.Spec.Satisfy == "all"}
 	for i := range r.Auth {
 		m := b.method(&r.Auth[i], p)

@@ -14,15 +14,15 @@ func priorityLevel(a *routetable.Address) int { return a.Backup<<16 + a.Priority
 
 // IsIdleBackup reports whether e is a backup that must get no requests, because an endpoint before it works.
 func (u *Upstream) IsIdleBackup(e *endpoint.Endpoint) bool {
-	return e.Address.Backup > 0 && slices.ContainsFunc(u.Endpoints, func(o *endpoint.Endpoint) bool {
-		return o.Address.Backup < e.Address.Backup && o.State.Region() == e.State.Region() && works(o)
+	return e.Configured.Backup > 0 && slices.ContainsFunc(u.Endpoints, func(o *endpoint.Endpoint) bool {
+		return o.Configured.Backup < e.Configured.Backup && o.State.Region() == e.State.Region() && works(o)
 	})
 }
 
 // isServedByBackup reports whether this node sends the requests for a region to a backup there.
 func (u *Upstream) isServedByBackup(region string) bool {
 	return slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {
-		isBackupThere := e.Address.Backup > 0 && e.State.Region() == region
+		isBackupThere := e.Configured.Backup > 0 && e.State.Region() == region
 		return isBackupThere && works(e) && !u.IsIdleBackup(e)
 	})
 }
@@ -35,7 +35,7 @@ func works(e *endpoint.Endpoint) bool {
 
 // mayGetRequests reports whether an endpoint would get requests if it were healthy.
 func mayGetRequests(e *endpoint.Endpoint) bool {
-	return e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0
+	return e.Unusable == "" && e.Sharing > 0 && e.Configured.Weight > 0
 }
 
 // WithIdleBackups returns the tried endpoints together with the idle backups. It does not modify tried.

@@ -13,7 +13,7 @@ func (u *Upstream) expectsFirstCheck(now time.Time, e *endpoint.Endpoint) bool {
 	if u.Check == nil || u.IsStrict() || u.checkedAlone {
 		return false
 	}
-	if e.Address.SkipCheck || e.Address.Socket != "" {
+	if e.Configured.SkipCheck || e.Configured.Socket != "" {
 		return false
 	}
 	return now.Sub(e.Created) < time.Duration(u.Check.UnhealthyAfter)*time.Duration(u.Check.Interval+u.Check.Timeout)

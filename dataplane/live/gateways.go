@@ -58,7 +58,7 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 	var names []string
 	var offers []failover.Gateway
 	if g.planner.link != nil {
-		only := g.planner.addresses.onlyNodes(u.Service, g.region)
+		only := g.planner.addresses.onlyNodes(u.CompiledUpstream, g.region)
 		mayServe := func(node string) bool {
 			hasTable := u.Trial == "" || mesh.Trials[node] == u.Trial
 			return mesh.Links[node] != "" && hasTable && (only == nil || slices.Contains(only, node))
@@ -89,7 +89,7 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 	wanted := linkConfiguration{u, mesh.Words}
 	for _, e := range g.endpointOf {
 		if g.configuredFor != wanted {
-			e.ConfigureGateway(u.Service, max(1, len(u.Endpoints)), !mesh.Older[e.Gateway])
+			e.ConfigureGateway(u.CompiledUpstream, max(1, len(u.Endpoints)), !mesh.Older[e.Gateway])
 		}
 		g.planner.applyReachability(now, e)
 	}
@@ -130,15 +130,16 @@ func (g *regionGateways) updateHealth(now time.Time, u *Upstream, mesh *Mesh) {
 		if !hasAddressIn(e, g.region) {
 			continue
 		}
-		reports := mesh.viewFor(u).ReportsOn(now, u.Name, e.Address.URL, g.region, endpoint.CheckInterval(u.Service))
+		reports := mesh.viewFor(u).
+			ReportsOn(now, u.Name, e.Configured.URL, g.region, endpoint.CheckInterval(u.CompiledUpstream))
 		if reports.AnyCheck(failover.CheckUp) || !u.expectsFirstCheck(now, e) {
 			g.isEstablished = true
 		}
-		level := priorityLevel(&e.Address)
-		weights[level] = append(weights[level], e.Address.Weight)
+		level := priorityLevel(&e.Configured)
+		weights[level] = append(weights[level], e.Configured.Weight)
 		decision := reports.Decide(true)
 		decisions[level] = append(decisions[level], decision)
-		if !e.Address.IsDrained() {
+		if !e.Configured.IsDrained() {
 			undrained = append(undrained, decision)
 		}
 	}
@@ -161,7 +162,7 @@ func allFailChecks(decisions []failover.Decision) bool {
 
 // hasAddressIn reports whether e belongs to a region, and is more than the placeholder of an empty endpoint set.
 func hasAddressIn(e *endpoint.Endpoint, region string) bool {
-	return e.Address.Region == region && !e.Address.Set
+	return e.Configured.Region == region && !e.Configured.Set
 }
 
 // idleCapacity estimates what an idle remote gateway of a region can take, in requests/s. It
@@ -169,7 +170,7 @@ func hasAddressIn(e *endpoint.Endpoint, region string) bool {
 func (u *Upstream) idleCapacity(region string) float64 {
 	slots := 0
 	for _, e := range u.Endpoints {
-		if e.Address.Region == region && e.Address.Weight > 0 {
+		if e.Configured.Region == region && e.Configured.Weight > 0 {
 			slots += u.MaxConnections
 		}
 	}
@@ -188,7 +189,7 @@ func (g *regionGateways) outdated(mesh *Mesh, u *Upstream) bool {
 
 // isCurrentGateway reports whether e has the remote gateway's current address and u's protocol.
 func isCurrentGateway(e *endpoint.Endpoint, mesh *Mesh, u *Upstream) bool {
-	return e.Address.HostPort == mesh.Links[e.Gateway] && e.Fits(u.Service) && !e.HasRetiredLink()
+	return e.Configured.HostPort == mesh.Links[e.Gateway] && e.Fits(u.CompiledUpstream) && !e.HasRetiredLink()
 }
 
 // replace sets the remote gateways. Those that have not changed keep their state.
@@ -233,7 +234,7 @@ func (p *Planner) newGateway(u *Upstream, name, hostPort, region string) *endpoi
 		connect := func(ctx context.Context) (net.Conn, error) { return p.dialLink(ctx, g, protocol) }
 		return func(ctx context.Context) (net.Conn, error) { return p.links.Connect(ctx, g, connect) }
 	}
-	e := p.node.NewGateway(u.Service, name, hostPort, region, u.Shared.Pending, dial)
+	e := p.node.NewGateway(u.CompiledUpstream, name, hostPort, region, u.Shared.Pending, dial)
 	e.UseLink(p.pools.get(g, func() *endpoint.Link { return p.node.NewLink(dial) }))
 	return e
 }

@@ -101,7 +101,7 @@ func (p *Planner) checkEndpoints(now time.Time, u *Upstream, detectOutliers bool
 	wantsRequest := false
 	for _, e := range u.Endpoints {
 		// A drained endpoint may still have connections to close.
-		if e.Unusable != "" || (e.Address.IsDrained() && !u.IsStrict()) {
+		if e.Unusable != "" || (e.Configured.IsDrained() && !u.IsStrict()) {
 			continue
 		}
 		p.checkEndpoint(now, u, e, mesh, plan.probeReason(e.State.Region()))
@@ -127,15 +127,15 @@ func (p *Planner) checkEndpoint(
 		return
 	}
 	if e.IP.IsValid() && e.CannotConnect() {
-		p.addresses.hosts.RefreshSoon(e.Address.Host) // it may have moved
+		p.addresses.hosts.RefreshSoon(e.Configured.Host) // it may have moved
 	}
-	switch isSocket := e.Address.Socket != ""; {
+	switch isSocket := e.Configured.Socket != ""; {
 	case isSocket && !e.Local: // only the nodes of its region can reach it
 	case isSocket || u.checkedAlone,
 		u.IsStrict() && (e.Local || u.Direct): // a strict check must not depend on the reports of other nodes
-		e.UpdateHealth(now, u.Service, p.alone, 0)
+		e.UpdateHealth(now, u.CompiledUpstream, p.alone, 0)
 	default:
-		e.UpdateHealth(now, u.Service, mesh.viewFor(u), mesh.Words)
+		e.UpdateHealth(now, u.CompiledUpstream, mesh.viewFor(u), mesh.Words)
 	}
 	e.State.EndPause(now)
 	if (e.Local || u.Direct) && e.State.ProbeDue(now, reason) {
@@ -224,7 +224,7 @@ func (u *Upstream) AppendVerdicts(all []failover.Verdict) []failover.Verdict {
 // AddCheckPartners adds the nodes that check endpoints of u together with this one, each with the shortest interval of
 // these checks.
 func (u *Upstream) AddCheckPartners(all map[string]time.Duration) {
-	interval := endpoint.CheckInterval(u.Service)
+	interval := endpoint.CheckInterval(u.CompiledUpstream)
 	if interval == 0 {
 		return
 	}

@@ -32,17 +32,17 @@ type Limit struct {
 	Cost     routetable.Cost
 	ByTenant map[string]*Limit // the limits that replace this limit for the tenants in tenant_rates; see For
 
-	rule     *routetable.LimitRule
-	ownRates map[*routetable.LimitRule]*Limit // the limit for each of rule.OwnRates
+	rule     *routetable.CompiledLimit
+	ownRates map[*routetable.CompiledLimit]*Limit // the limit for each of rule.OwnRates
 }
 
-// For returns the limit that counts the requests of a tenant in place of l, as routetable.LimitRule.For selects it.
+// For returns the limit that counts the requests of a tenant in place of l, as routetable.CompiledLimit.For selects it.
 // The tenant may be nil.
 func (l *Limit) For(t *Tenant) *Limit {
 	if t == nil || l.ownRates == nil {
 		return l
 	}
-	return cmp.Or(l.ownRates[l.rule.For(t.TenantRule)], l)
+	return cmp.Or(l.ownRates[l.rule.For(t.CompiledTenant)], l)
 }
 
 // stopsGuesses reports whether l is checked before the authentication a, and charged afterwards.
@@ -58,8 +58,8 @@ func (l *Limit) stopsGuesses(a *Auth) bool {
 }
 
 // addLimits sorts the limits of r by when they are checked. r.Auth must be set.
-func (r *Rule) addLimits() {
-	for _, rule := range r.Rule.Limits {
+func (r *Route) addLimits() {
+	for _, rule := range r.CompiledRoute.Limits {
 		switch l := r.Table.Limits[rule.Index]; {
 		case rule.HasCost():
 			r.CostLimits = append(r.CostLimits, l)
@@ -83,7 +83,7 @@ type limitCounts struct {
 
 // Tenant is a tenant with its limit.
 type Tenant struct {
-	*routetable.TenantRule
+	*routetable.CompiledTenant
 	Limit       *Limit // nil = none
 	ShadowLimit *Limit // nil unless the tenant's limit is a shadow
 }
@@ -112,7 +112,7 @@ func (p *Table) addLimits(old *Table, trial string) {
 		}
 	}
 	for _, t := range p.Compiled.Tenants() {
-		live := &Tenant{TenantRule: t}
+		live := &Tenant{CompiledTenant: t}
 		if t.N > 0 || t.Concurrency > 0 {
 			name := TenantLimit(t.Name)
 			base := quota.Limit{
@@ -122,7 +122,7 @@ func (p *Table) addLimits(old *Table, trial string) {
 				Trial:    trial,
 				ByTenant: true,
 			}
-			limit := newLimit(before[name], nil, base, &routetable.LimitRule{
+			limit := newLimit(before[name], nil, base, &routetable.CompiledLimit{
 				N:           t.N,
 				Per:         t.Per,
 				Burst:       t.Burst,
@@ -150,7 +150,7 @@ func (p *Table) addOwnRates(before map[string]*Limit, trial string) {
 		}
 		l := p.Limits[r.Index]
 		l.rule = r
-		l.ownRates = map[*routetable.LimitRule]*Limit{}
+		l.ownRates = map[*routetable.CompiledLimit]*Limit{}
 		for _, own := range r.OwnRates() {
 			l.ownRates[own] = newLimit(before[own.Name], own.Key, quotaSettings(own, trial), own)
 			p.Limits = append(p.Limits, l.ownRates[own])
@@ -163,7 +163,7 @@ func (p *Table) addOwnRates(before map[string]*Limit, trial string) {
 }
 
 // quotaSettings returns the settings of a limit's quotas, without their amounts.
-func quotaSettings(r *routetable.LimitRule, trial string) quota.Limit {
+func quotaSettings(r *routetable.CompiledLimit, trial string) quota.Limit {
 	return quota.Limit{
 		Name:     r.Name,
 		Hold:     waitTime(r),
@@ -194,7 +194,7 @@ func (p *Table) Quotas() (quotas []*quota.Limit) {
 	return quotas
 }
 
-func waitTime(r *routetable.LimitRule) time.Duration {
+func waitTime(r *routetable.CompiledLimit) time.Duration {
 	if r.AutoWait {
 		return quota.HoldAuto
 	}
@@ -203,7 +203,7 @@ func waitTime(r *routetable.LimitRule) time.Duration {
 
 // newLimit makes a limit with the amounts of r and the other settings of base. It keeps the
 // counters and the unchanged quotas of old, which may be nil.
-func newLimit(old *Limit, key []routetable.KeyPart, base quota.Limit, r *routetable.LimitRule) *Limit {
+func newLimit(old *Limit, key []routetable.KeyPart, base quota.Limit, r *routetable.CompiledLimit) *Limit {
 	l := &Limit{
 		Name:       base.Name,
 		Key:        key,
@@ -268,7 +268,7 @@ func reuseQuota(old *Limit, q quota.Limit) *quota.Limit {
 const maxAsks = quota.MaxAsks - 2
 
 // countAsks counts the rates and concurrencies in r's limits.
-func countAsks(r *routetable.Rule) (n int) {
+func countAsks(r *routetable.CompiledRoute) (n int) {
 	for _, l := range r.Limits {
 		if l.Shadow || l.HasCost() {
 			continue

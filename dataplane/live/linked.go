@@ -35,7 +35,7 @@ type formerUpstream struct {
 
 // digestsOf sums the hashes of a service's endpoints by region. Weights and the order of the endpoints do not count.
 // Nodes compare these digests, so the formula cannot change.
-func digestsOf(service *routetable.Service) map[string]uint64 {
+func digestsOf(service *routetable.CompiledUpstream) map[string]uint64 {
 	digests := map[string]uint64{"": 1}
 	if service.Spec.Credentials != nil { // the same endpoints may give such requests more rights
 		digests[""]++
@@ -63,8 +63,8 @@ func (u *Upstream) HasSameEndpoints(other *Upstream) bool {
 // AwaitsSet reports whether u has an endpoint set for a region, but no address there yet.
 func (u *Upstream) AwaitsSet(region string) bool {
 	isSet := func(a routetable.Address) bool { return a.Set && (a.Region == "" || a.Region == region) }
-	hasAddress := func(e *endpoint.Endpoint) bool { return e.Local && !e.Address.Set }
-	return slices.ContainsFunc(u.Service.Endpoints, isSet) && !slices.ContainsFunc(u.Endpoints, hasAddress)
+	hasAddress := func(e *endpoint.Endpoint) bool { return e.Local && !e.Configured.Set }
+	return slices.ContainsFunc(u.CompiledUpstream.Endpoints, isSet) && !slices.ContainsFunc(u.Endpoints, hasAddress)
 }
 
 // keepFormer lets p serve forwarded requests for the upstreams of old that it has removed or changed. old may be nil.
@@ -120,7 +120,10 @@ func (p *Table) Linked(l *link.Header) *Upstream {
 		return u
 	}
 	// Two cells can have the same URLs with other credentials, so neither may stand in for the other.
-	if rule := p.Compiled.Rule(string(l.Route)); rule != nil && l.Endpoints != 0 && !rule.Spec.RoutesByTenant() {
+	if rule := p.Compiled.CompiledRoute(
+		string(l.Route),
+	); rule != nil && l.Endpoints != 0 &&
+		!rule.Spec.RoutesByTenant() {
 		for _, target := range rule.Targets {
 			if u := p.UpstreamByName[target.Upstream.Name]; fits(u) {
 				return u

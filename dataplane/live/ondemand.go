@@ -19,7 +19,7 @@ func (u *Upstream) requests() (all uint64, busy bool) {
 // returns how long ago that was.
 func (u *Upstream) Rest(now time.Time, idle time.Duration) (used time.Duration, rests bool) {
 	requests, busy := u.requests()
-	if used, rests = u.Shared.Gate.Rest(now, idle, requests, busy); rests {
+	if used, rests = u.Shared.WaitingRoom.Rest(now, idle, requests, busy); rests {
 		u.Suspend(now)
 	}
 	return used, rests
@@ -27,7 +27,7 @@ func (u *Upstream) Rest(now time.Time, idle time.Duration) (used time.Duration, 
 
 // Suspend makes the requests for an on-demand upstream wait, and closes its idle connections.
 func (u *Upstream) Suspend(now time.Time) {
-	u.Shared.Gate.Suspend(now)
+	u.Shared.WaitingRoom.Suspend(now)
 	for _, e := range u.Endpoints {
 		e.Sweep(now.Add(time.Hour))
 	}
@@ -38,12 +38,12 @@ func (u *Upstream) Suspend(now time.Time) {
 func (u *Upstream) LookAtUse(now time.Time) {
 	requests, busy := u.requests()
 	health, _ := u.LocalBalancer.Health()
-	u.Shared.Gate.Look(now, requests, busy, health > 0 || u.Direct)
+	u.Shared.WaitingRoom.Look(now, requests, busy, health > 0 || u.Direct)
 }
 
 // isAsleep reports whether u is started on demand and not known to run. Planner.ProbeStart then takes the place of its
 // health checks.
-func (u *Upstream) isAsleep() bool { return u.OnDemand != nil && u.Shared.Gate.IsClosed() }
+func (u *Upstream) isAsleep() bool { return u.OnDemand != nil && u.Shared.WaitingRoom.IsClosed() }
 
 // Successor returns the upstream of p that has taken the place of u, or nil if u was removed.
 func (p *Table) Successor(u *Upstream) *Upstream {
@@ -56,4 +56,4 @@ func (p *Table) Successor(u *Upstream) *Upstream {
 }
 
 // Standby returns the state of an upstream that is started on demand.
-func (u *Upstream) Standby(now time.Time) GateStatus { return u.Shared.Gate.Status(now) }
+func (u *Upstream) Standby(now time.Time) WaitingRoomStatus { return u.Shared.WaitingRoom.Status(now) }

@@ -65,7 +65,7 @@ func (p *Planner) dialLink(ctx context.Context, g linkmonitor.Gateway, protocol 
 }
 
 func gatewayOf(e *endpoint.Endpoint) linkmonitor.Gateway {
-	return linkmonitor.Gateway{Name: e.Gateway, Address: e.Address.HostPort}
+	return linkmonitor.Gateway{Name: e.Gateway, Address: e.Configured.HostPort}
 }
 
 // applyReachability takes an upstream's remote gateway out of service while this node cannot reach the gateway.

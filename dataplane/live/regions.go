@@ -452,10 +452,10 @@ func (u *Upstream) Rejects(p failover.Priority) bool {
 }
 
 // otherRegions lists the regions of places except home.
-func otherRegions(places []endpoint.Place, home string) []string {
+func otherRegions(places []endpoint.Address, home string) []string {
 	var regions []string
 	for i := range places {
-		if region := places[i].Address.Region; region != "" && region != home && !slices.Contains(regions, region) {
+		if region := places[i].Configured.Region; region != "" && region != home && !slices.Contains(regions, region) {
 			regions = append(regions, region)
 		}
 	}

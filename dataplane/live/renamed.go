@@ -18,8 +18,8 @@ func (p *Table) removedBy(next *routetable.Table) removedUpstreams {
 	}
 	removed := removedUpstreams{}
 	for _, u := range p.Upstreams {
-		if next.Service(u.Name) == nil && u.Protocol != routetable.TCP && u.OnDemand == nil {
-			key := endpointsKey(u.Service)
+		if next.CompiledUpstream(u.Name) == nil && u.Protocol != routetable.TCP && u.OnDemand == nil {
+			key := endpointsKey(u.CompiledUpstream)
 			removed[key] = append(removed[key], u)
 		}
 	}
@@ -28,7 +28,7 @@ func (p *Table) removedBy(next *routetable.Table) removedUpstreams {
 
 // takeRenamed returns the upstream that differs from service only in its name, or nil. It returns each upstream only
 // once, because two upstreams must not share their state.
-func (r removedUpstreams) takeRenamed(service *routetable.Service) *Upstream {
+func (r removedUpstreams) takeRenamed(service *routetable.CompiledUpstream) *Upstream {
 	key := endpointsKey(service)
 	spec := *service.Spec
 	for i, u := range r[key] {
@@ -41,7 +41,7 @@ func (r removedUpstreams) takeRenamed(service *routetable.Service) *Upstream {
 	return nil
 }
 
-func endpointsKey(service *routetable.Service) (key uint64) {
+func endpointsKey(service *routetable.CompiledUpstream) (key uint64) {
 	for _, digest := range digestsOf(service) {
 		key += digest
 	}

@@ -159,7 +159,7 @@ func (p *Planner) canRest(now time.Time, u *Upstream) bool {
 		return false
 	case now.Sub(u.Shared.activity.usedAt) < restAfter, !u.Shared.Traffic.isIdle():
 		return false
-	case u.Shared.Pending.Load() > 0, u.Shared.Mirrored.Load() > 0, u.Shared.Gate.Watch(now, false):
+	case u.Shared.Pending.Load() > 0, u.Shared.Mirrored.Load() > 0, u.Shared.WaitingRoom.Watch(now, false):
 		return false
 	case plan.revision != p.revision(), !plan.isSettled(), u.isQuestioned(p.Mesh.Load()):
 		return false

@@ -41,7 +41,7 @@ func (u *Upstream) RecordResult(now time.Time, e *endpoint.Endpoint, client uint
 		return
 	}
 	judge := &plan.Regions[i].results.judge
-	if e.Gateway == "" && e.Address.Backup == 0 {
+	if e.Gateway == "" && e.Configured.Backup == 0 {
 		judge.Record(now, client, r)
 	}
 	if isMovable && plan.Split.Moves[i].In > 0 {

@@ -75,13 +75,13 @@ func (p *Planner) impairedRegions(u *Upstream, plan *RegionPlan, mesh *Mesh) []s
 
 // shouldServe reports whether u has endpoints in a region, or has had some in an endpoint set.
 func (p *Planner) shouldServe(u *Upstream, region string) bool {
-	return u.hasAddress(region) || p.addresses.hadSetIn(u.Service, region)
+	return u.hasAddress(region) || p.addresses.hadSetIn(u.CompiledUpstream, region)
 }
 
 // hasAddress reports whether u has an endpoint in a region, other than the placeholder of an empty endpoint set.
 func (u *Upstream) hasAddress(region string) bool {
 	return slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {
-		return e.State.Region() == region && !e.Address.Set
+		return e.State.Region() == region && !e.Configured.Set
 	})
 }
 
@@ -110,7 +110,7 @@ func (p *RegionPlan) indexOf(e *endpoint.Endpoint) int {
 		return 0
 	}
 	for i := range p.Regions {
-		if p.Regions[i].Region == e.Address.Region {
+		if p.Regions[i].Region == e.Configured.Region {
 			return i
 		}
 	}

@@ -36,13 +36,13 @@ func (p *Planner) Release(upstream string) {
 	delete(p.standby.held, upstream)
 }
 
-// StartWanted receives a value when Gate.NeedsStart has become true for an upstream.
+// StartWanted receives a value when WaitingRoom.NeedsStart has become true for an upstream.
 func (p *Planner) StartWanted() <-chan struct{} { return p.standby.wanted }
 
 // ProbeStart probes the endpoints of an upstream in the background, if its gate is waiting for that.
 // The first endpoint that passes opens the gate. isStopping says that the node takes no new requests.
 func (p *Planner) ProbeStart(now time.Time, u *Upstream, isStopping bool) {
-	if !u.Shared.Gate.claimProbe(now, isStopping) {
+	if !u.Shared.WaitingRoom.claimProbe(now, isStopping) {
 		return
 	}
 	candidates := p.startCandidates(u)
@@ -88,11 +88,11 @@ func (p *Planner) endProbe(u *Upstream, e *endpoint.Endpoint, passed bool) {
 	if status := u.Standby(now); status.Wanted {
 		p.log.Info().Str("upstream", u.label()).Int("waiting", status.Waiting).Msg("upstream runs again")
 	}
-	u.Shared.Gate.Open(now)
+	u.Shared.WaitingRoom.Open(now)
 }
 
 func (p *Planner) noteNotRunning(u *Upstream) {
-	if u.Shared.Gate.endGrace() && u.OnDemand != nil {
+	if u.Shared.WaitingRoom.endGrace() && u.OnDemand != nil {
 		loop.Wake(p.standby.wanted)
 	}
 }
@@ -123,7 +123,7 @@ func (p *Planner) Runs(ctx context.Context, u *Upstream) bool {
 // given them to another service.
 func (p *Planner) startCandidates(u *Upstream) (all []*endpoint.Endpoint) {
 	var present []routetable.Address
-	for _, address := range u.Service.Endpoints {
+	for _, address := range u.CompiledUpstream.Endpoints {
 		if address.SRV {
 			p.addresses.srv.Hurry(address.Host)
 		}
@@ -136,10 +136,10 @@ func (p *Planner) startCandidates(u *Upstream) (all []*endpoint.Endpoint) {
 		listed[address.HostPort] = !p.addresses.hosts.IsAbsent(address.Host)
 	}
 	for _, e := range u.Endpoints {
-		p.addresses.hosts.Hurry(e.Address.Host)
+		p.addresses.hosts.Hurry(e.Configured.Host)
 		isReachedDirectly := e.Local || u.Direct
-		mayGetRequests := e.Unusable == "" && e.Address.Weight > 0
-		if isReachedDirectly && mayGetRequests && listed[e.Address.HostPort] {
+		mayGetRequests := e.Unusable == "" && e.Configured.Weight > 0
+		if isReachedDirectly && mayGetRequests && listed[e.Configured.HostPort] {
 			all = append(all, e)
 		}
 	}

@@ -76,10 +76,10 @@ func (sessions *StickySessions) Cookies(u *Upstream) *StickyCookies {
 	isAmbiguous := urlsOfSeveralRegions(u.Endpoints)
 	// Both forms are always accepted, because a URL can appear in another region, or leave it, during a session.
 	t.addValues(u, byHeader, func(e *endpoint.Endpoint) (string, bool) {
-		return e.Address.URL, !isAmbiguous[e.Address.URL]
+		return e.Configured.URL, !isAmbiguous[e.Configured.URL]
 	})
 	t.addValues(u, byHeader, func(e *endpoint.Endpoint) (string, bool) {
-		return e.Address.URL + "\x00@" + e.Address.Region, isAmbiguous[e.Address.URL]
+		return e.Configured.URL + "\x00@" + e.Configured.Region, isAmbiguous[e.Configured.URL]
 	})
 	u.stickyCookies.Store(t)
 	return t
@@ -134,10 +134,10 @@ func urlsOfSeveralRegions(endpoints []*endpoint.Endpoint) map[string]bool {
 	urls := map[string]bool{}
 	regionOf := map[string]string{}
 	for _, e := range endpoints {
-		if region, isKnown := regionOf[e.Address.URL]; isKnown && region != e.Address.Region {
-			urls[e.Address.URL] = true
+		if region, isKnown := regionOf[e.Configured.URL]; isKnown && region != e.Configured.Region {
+			urls[e.Configured.URL] = true
 		}
-		regionOf[e.Address.URL] = e.Address.Region
+		regionOf[e.Configured.URL] = e.Configured.Region
 	}
 	return urls
 }

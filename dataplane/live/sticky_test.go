@@ -14,10 +14,10 @@ import (
 func stickyView(own, header string, ips []string, regions ...string) *StickyCookies {
 	sticky := &routetable.Sticky{Header: header}
 	spec := &routetable.Upstream{Balance: &routetable.Balance{Sticky: sticky}}
-	u := &Upstream{Service: &routetable.Service{Name: "cart", Spec: spec, Sticky: sticky}}
+	u := &Upstream{CompiledUpstream: &routetable.CompiledUpstream{Name: "cart", Spec: spec, Sticky: sticky}}
 	add := func(region string, ip netip.Addr) {
 		e := new(endpoint.Endpoint)
-		e.Address = routetable.Address{URL: "http://cart:8080", Region: region}
+		e.Configured = routetable.Address{URL: "http://cart:8080", Region: region}
 		e.Local = region == own
 		e.IP = ip
 		u.Endpoints = append(u.Endpoints, e)
@@ -57,7 +57,7 @@ func TestAStickyValueNamesOneEndpointIfRegionsHaveTheSameURL(t *testing.T) {
 					t.Helper()
 					for e, value := range issuer.Values {
 						got := reader.Find([]byte(value))
-						isRight := got != nil && got.Address.Region == home && (!got.Local || got.IP == e.IP)
+						isRight := got != nil && got.Configured.Region == home && (!got.Local || got.IP == e.IP)
 						if e.Local && !isRight {
 							t.Errorf("%s: a session of %s does not stay on its endpoint", what, home)
 						}

@@ -24,11 +24,11 @@ import (
 // when the table is published, and replaced as a whole.
 type Table struct {
 	Compiled       *routetable.Table
-	rules          []atomic.Pointer[Rule]  // by Rule.Index; see live
+	rules          []atomic.Pointer[Route] // by Rule.Index; see live
 	Upstreams      []*Upstream             // sorted by name
 	UpstreamByName map[string]*Upstream    // by name
-	Limits         []*Limit                // by LimitRule.Index, then those of tenants, tenant_rates and plan_rates
-	Tenants        []*Tenant               // by TenantRule.Index
+	Limits         []*Limit                // by CompiledLimit.Index, then those of tenants, tenant_rates and plan_rates
+	Tenants        []*Tenant               // by CompiledTenant.Index
 	Descriptors    DescriptorTree[Limit]   // limits for clients of the rate limit service
 	authServices   map[string]*AuthService // by URL
 	Trial          *Trial                  // a table on trial beside this one; nil = none
@@ -40,9 +40,9 @@ type Table struct {
 	retired chan struct{}
 }
 
-// Rule is a rule with the live state of everything that it refers to.
-type Rule struct {
-	*routetable.Rule
+// Route is a rule with the live state of everything that it refers to.
+type Route struct {
+	*routetable.CompiledRoute
 	Table            *Table
 	Limits           []*Limit
 	ShadowLimits     []*Limit
@@ -69,7 +69,7 @@ type Target struct {
 	Latency  *failover.TypicalLatency
 	// Rule is the rule with this upstream's header changes, or with the response if the target has no upstream. It is
 	// nil if the target has neither.
-	Rule *Rule
+	Rule *Route
 }
 
 // Retire closes what p has and the next table has not.
@@ -79,7 +79,7 @@ func (p *Table) Retire(next *Table) {
 	states := map[*UpstreamState]bool{}
 	if !p.NamesStayIn(next) {
 		for _, u := range next.Maintained() {
-			u.Shared.latencies.prune(func(route string) bool { return route == "" || next.Rule(route) != nil })
+			u.Shared.latencies.prune(func(route string) bool { return route == "" || next.CompiledRoute(route) != nil })
 		}
 	}
 	for _, u := range next.differingFrom(p) {
@@ -97,7 +97,7 @@ func (p *Table) Retire(next *Table) {
 		}
 		if !states[u.Shared] {
 			u.RetireGateways()
-			u.Shared.Gate.configure(time.Now(), alwaysOpen)
+			u.Shared.WaitingRoom.configure(time.Now(), alwaysOpen)
 		}
 	}
 }
@@ -128,7 +128,7 @@ type Builder struct {
 	StoredTenants   StoredTenants // may be nil
 
 	// Filters returns Rule.Filters for a rule. If it is nil, rules have no filters.
-	Filters func(*routetable.Rule) (any, error)
+	Filters func(*routetable.CompiledRoute) (any, error)
 }
 
 // WatchNames has the service names of endpoints looked up, in DNS, of a table and the one on trial
@@ -159,22 +159,22 @@ func (p *Table) Source() (*routetable.Table, *TrialTable) {
 func (b *Builder) table(t *routetable.Table, old *Table) *Table {
 	p := &Table{
 		Compiled:       t,
-		rules:          make([]atomic.Pointer[Rule], t.RuleIndexLimit()),
-		UpstreamByName: make(map[string]*Upstream, len(t.Services())),
+		rules:          make([]atomic.Pointer[Route], t.RouteIndexLimit()),
+		UpstreamByName: make(map[string]*Upstream, len(t.CompiledUpstreams())),
 		authServices:   map[string]*AuthService{},
 		region:         b.Region,
 		retired:        make(chan struct{}),
 	}
 	removed := old.removedBy(t)
-	for _, service := range t.Services() {
+	for _, service := range t.CompiledUpstreams() {
 		u := b.upstream(service, old, removed)
 		p.Upstreams = append(p.Upstreams, u)
 		p.UpstreamByName[u.Name] = u
 	}
 	p.addLimits(old, "")
-	for _, r := range t.Rules() {
+	for _, r := range t.CompiledRoutes() {
 		if len(r.Auth) > 0 {
-			b.Rule(r, p) // start loading its keys before the first request
+			b.Route(r, p) // start loading its keys before the first request
 		}
 	}
 	return p
@@ -182,7 +182,7 @@ func (b *Builder) table(t *routetable.Table, old *Table) *Table {
 
 // upstream returns the live upstream of a service. What has not changed since old, the
 // previous table or nil, is kept.
-func (b *Builder) upstream(service *routetable.Service, old *Table, removed removedUpstreams) *Upstream {
+func (b *Builder) upstream(service *routetable.CompiledUpstream, old *Table, removed removedUpstreams) *Upstream {
 	previous := old.previousUpstream(service)
 	if previous == nil {
 		previous = removed.takeRenamed(service)
@@ -197,8 +197,8 @@ func (b *Builder) upstream(service *routetable.Service, old *Table, removed remo
 
 // completeUpstream adds to a new upstream what requests need.
 func (b *Builder) completeUpstream(u *Upstream) {
-	u.ForwardedRule = &Rule{
-		Rule:             &routetable.Rule{},
+	u.ForwardedRule = &Route{
+		CompiledRoute:    &routetable.CompiledRoute{},
 		NoUpstreamSeries: b.Metrics.Unrouted,
 		Traffic:          b.UnroutedTraffic,
 		Targets: []*Target{{
@@ -212,20 +212,20 @@ func (b *Builder) completeUpstream(u *Upstream) {
 	b.Regions.UpdatePlan(time.Now(), u)
 }
 
-// Rule returns the live rule of a rule. It is made for the first request: of ten
+// Route returns the live rule of a rule. It is made for the first request: of ten
 // thousand rules, few match one before the next table.
-func (b *Builder) Rule(r *routetable.Rule, p *Table) *Rule {
+func (b *Builder) Route(r *routetable.CompiledRoute, p *Table) *Route {
 	at := &p.rules[r.Index]
 	if live := at.Load(); live != nil {
 		return live
 	}
-	at.CompareAndSwap(nil, b.newRule(r, p))
+	at.CompareAndSwap(nil, b.newRoute(r, p))
 	return at.Load()
 }
 
-func (b *Builder) newRule(r *routetable.Rule, p *Table) *Rule {
-	live := &Rule{
-		Rule:             r,
+func (b *Builder) newRoute(r *routetable.CompiledRoute, p *Table) *Route {
+	live := &Route{
+		CompiledRoute:    r,
 		Table:            p,
 		NoUpstreamSeries: b.Metrics.Series(r.Name, "", b.Region),
 		Traffic:          b.Traffic.Series(r.Name),
@@ -268,7 +268,7 @@ func (b *Builder) newRule(r *routetable.Rule, p *Table) *Rule {
 	for i, target := range slices.Concat(r.SplitTargets(), r.Answers) {
 		if target.Rule != nil {
 			own := *live
-			own.Rule = target.Rule
+			own.CompiledRoute = target.Rule
 			own.ReplacedHeaders = ReplacedGatewayHeaders(target.Rule.RequestHeaders)
 			live.shares[i].Rule = &own
 		}
@@ -289,7 +289,7 @@ func (b *Builder) seriesOf(route string, u *Upstream) metrics.SeriesByRegion {
 
 // Unsupported lists the settings of r that the data plane does not support, in the words of the route
 // file.
-func Unsupported(r *routetable.Rule) []string {
+func Unsupported(r *routetable.CompiledRoute) []string {
 	if countAsks(r) > maxAsks {
 		return []string{fmt.Sprintf("limits with more than %d rates and concurrencies together", maxAsks)}
 	}
@@ -314,10 +314,10 @@ func (p *Table) Sweep(now time.Time) {
 
 // TargetFor returns the target that the cell or the plan of a tenant chooses, or nil if ChooseTarget decides. ok is false
 // if the rule has no upstream for the tenant. t may be nil.
-func (r *Rule) TargetFor(t *Tenant) (target *Target, ok bool) {
-	var rule *routetable.TenantRule
+func (r *Route) TargetFor(t *Tenant) (target *Target, ok bool) {
+	var rule *routetable.CompiledTenant
 	if t != nil {
-		rule = t.TenantRule
+		rule = t.CompiledTenant
 	}
 	i, ok := r.TargetIndexFor(rule)
 	if i < 0 {
@@ -327,7 +327,7 @@ func (r *Rule) TargetFor(t *Tenant) (target *Target, ok bool) {
 }
 
 // SessionTargets returns the targets between which a sticky session decides, which are those of upstream or split.
-func (r *Rule) SessionTargets() []*Target {
+func (r *Route) SessionTargets() []*Target {
 	if r.Spec == nil { // a ForwardedRule
 		return r.Targets
 	}
@@ -335,7 +335,7 @@ func (r *Rule) SessionTargets() []*Target {
 }
 
 // ChooseTarget picks a target of upstream or split by weight. If it has no Upstream, its Rule has the response.
-func (r *Rule) ChooseTarget() *Target {
+func (r *Route) ChooseTarget() *Target {
 	if len(r.shares) == 1 {
 		return r.shares[0]
 	}

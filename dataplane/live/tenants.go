@@ -24,7 +24,7 @@ type namedTenants interface {
 
 // StoredTenant returns the stored tenant with a name. It returns nil if there is none, or if the route also knows a
 // tenant of the route table by that name.
-func (p *Table) StoredTenant(rule *routetable.Rule, name string) *Tenant {
+func (p *Table) StoredTenant(rule *routetable.CompiledRoute, name string) *Tenant {
 	stored, ok := p.stored.(namedTenants)
 	if !ok || p.Compiled.TenantsOf(rule).ByName(name) != nil {
 		return nil
@@ -34,7 +34,7 @@ func (p *Table) StoredTenant(rule *routetable.Rule, name string) *Tenant {
 
 // TenantByAPIKey returns the tenant that a route knows by the value of an API key header, or nil. header is the name of
 // that header in lower case.
-func (p *Table) TenantByAPIKey(rule *routetable.Rule, header string, value []byte) *Tenant {
+func (p *Table) TenantByAPIKey(rule *routetable.CompiledRoute, header string, value []byte) *Tenant {
 	t := p.tenantByHash(rule, auth.HashKey(value)) // a tenant may list the hash of the whole value, with its scheme
 	if t == nil && header == "authorization" {
 		if token, ok := auth.Bearer(value); ok {
@@ -44,7 +44,7 @@ func (p *Table) TenantByAPIKey(rule *routetable.Rule, header string, value []byt
 	return t
 }
 
-func (p *Table) tenantByHash(rule *routetable.Rule, sum [32]byte) *Tenant {
+func (p *Table) tenantByHash(rule *routetable.CompiledRoute, sum [32]byte) *Tenant {
 	inTable := p.Compiled.TenantsOf(rule)
 	if t := inTable.ByAPIKey(sum); t != nil {
 		// A rollback can bring back a tenant that has moved to the store, with a key that was revoked there.

@@ -195,7 +195,7 @@ func (u *Upstream) maxConcurrent(now time.Time, withLastResort bool) int {
 	for _, e := range u.Endpoints {
 		switch {
 		case !e.Local, e.Unusable != "":
-		case e.Sharing <= 0, e.Address.Weight <= 0, u.IsIdleBackup(e):
+		case e.Sharing <= 0, e.Configured.Weight <= 0, u.IsIdleBackup(e):
 		case e.State.State(now).Status == failover.Closed, e.State.OnlyNew(), withLastResort && e.State.IsLastResort():
 			sum += e.Connections(u.MaxConnections)
 		case u.IsStrict() && e.State.FailsChecks():
@@ -217,12 +217,12 @@ func (u *Upstream) hasLocal(condition func(*failover.Endpoint) bool) bool {
 // other regions know of these already. An empty endpoint set is no endpoint, unless an older node could take it for one.
 func (p *Planner) capacityInAdvance(u *Upstream, mesh *Mesh) int {
 	isHere := func(e *endpoint.Endpoint) bool {
-		return e.Address.Region == p.region && (!e.Address.Set || len(mesh.Older) > 0)
+		return e.Configured.Region == p.region && (!e.Configured.Set || len(mesh.Older) > 0)
 	}
 	if !u.Failover || u.Direct {
 		return 0
 	}
-	if slices.ContainsFunc(u.Endpoints, isHere) || p.addresses.onlyNodes(u.Service, p.region) != nil {
+	if slices.ContainsFunc(u.Endpoints, isHere) || p.addresses.onlyNodes(u.CompiledUpstream, p.region) != nil {
 		return 0
 	}
 	return u.MaxConnections

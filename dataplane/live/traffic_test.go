@@ -10,7 +10,7 @@ import (
 // Four slots and 300 ms for each request allow 13 requests/s, which is less than steadyRate.
 func TestARegionWhoseQueueHasJustDrainedOffersNoMoreThanItCanServe(t *testing.T) {
 	const slots = 4
-	u := &Upstream{Service: new(routetable.Service), Shared: new(UpstreamState)}
+	u := &Upstream{CompiledUpstream: new(routetable.CompiledUpstream), Shared: new(UpstreamState)}
 	u.RegionPlan.Store(&RegionPlan{MaxConcurrent: slots})
 	now := time.Unix(1, 0)
 	pass := func(d time.Duration, inflight int, pending int64) {
@@ -36,7 +36,7 @@ func TestARegionStaysBusyWhileItsQueueDrains(t *testing.T) {
 		step  = 100 * time.Millisecond // a request holds its slot for one step
 		steps = int(time.Second / step)
 	)
-	u := &Upstream{Service: new(routetable.Service), Shared: new(UpstreamState)}
+	u := &Upstream{CompiledUpstream: new(routetable.CompiledUpstream), Shared: new(UpstreamState)}
 	u.RegionPlan.Store(&RegionPlan{MaxConcurrent: slots})
 	now := time.Unix(1, 0)
 	waiting := 0

@@ -20,11 +20,11 @@ type TrialTable struct {
 }
 
 // servicesOf returns the services of a table and of the one on trial beside it, or nil.
-func servicesOf(table *routetable.Table, t *TrialTable) []*routetable.Service {
+func servicesOf(table *routetable.Table, t *TrialTable) []*routetable.CompiledUpstream {
 	if t == nil {
-		return table.Services()
+		return table.CompiledUpstreams()
 	}
-	return slices.Concat(table.Services(), t.Table.Services())
+	return slices.Concat(table.CompiledUpstreams(), t.Table.CompiledUpstreams())
 }
 
 // Trial is a TrialTable with the live state of its table.
@@ -49,7 +49,7 @@ func (b *Builder) buildTrial(t *TrialTable, p, old *Table) *Trial {
 	}
 	next := &Table{
 		Compiled:       t.Table,
-		rules:          make([]atomic.Pointer[Rule], t.Table.RuleIndexLimit()),
+		rules:          make([]atomic.Pointer[Route], t.Table.RouteIndexLimit()),
 		UpstreamByName: map[string]*Upstream{},
 		authServices:   map[string]*AuthService{},
 		region:         b.Region,
@@ -63,9 +63,9 @@ func (b *Builder) buildTrial(t *TrialTable, p, old *Table) *Trial {
 	}
 	next.addLimits(p, t.Ref)
 	next.keepPlacements(p.Compiled)
-	for _, r := range t.Table.Rules() {
+	for _, r := range t.Table.CompiledRoutes() {
 		if len(r.Auth) > 0 && live.differs(r, p) {
-			b.Rule(r, next)
+			b.Route(r, next)
 		}
 	}
 	live.maintained = slices.Concat(p.Upstreams, next.Upstreams)
@@ -81,7 +81,7 @@ func (p *Table) keepPlacements(inUse *routetable.Table) {
 			continue
 		}
 		kept := *t
-		kept.TenantRule = new(*t.TenantRule)
+		kept.CompiledTenant = new(*t.CompiledTenant)
 		kept.Cell = current.Cell
 		kept.Regions = current.Regions
 		p.Tenants[i] = &kept
@@ -90,15 +90,15 @@ func (p *Table) keepPlacements(inUse *routetable.Table) {
 
 // differs reports whether a rule of the trial's table may get requests that p serves in another
 // way.
-func (t *Trial) differs(r *routetable.Rule, p *Table) bool {
-	return t.All || p.Compiled.Rule(r.Name) != r
+func (t *Trial) differs(r *routetable.CompiledRoute, p *Table) bool {
+	return t.All || p.Compiled.CompiledRoute(r.Name) != r
 }
 
 // services returns the services that rules use which differ from p, sorted by name.
-func (t *Trial) services(p *Table) (all []*routetable.Service) {
-	used := map[*routetable.Service]bool{}
+func (t *Trial) services(p *Table) (all []*routetable.CompiledUpstream) {
+	used := map[*routetable.CompiledUpstream]bool{}
 	hasPages := map[string]bool{}
-	for _, r := range t.Table.Rules() {
+	for _, r := range t.Table.CompiledRoutes() {
 		if !t.differs(r, p) {
 			continue
 		}
@@ -112,7 +112,7 @@ func (t *Trial) services(p *Table) (all []*routetable.Service) {
 			hasPages[r.Spec.ErrorPages[i].Upstream] = true
 		}
 	}
-	for _, service := range t.Table.Services() {
+	for _, service := range t.Table.CompiledUpstreams() {
 		if used[service] || hasPages[service.Name] {
 			all = append(all, service)
 		}
@@ -122,7 +122,7 @@ func (t *Trial) services(p *Table) (all []*routetable.Service) {
 
 // trialUpstream returns the live upstream of a service on trial. before is the previous live table
 // of the same trial, or nil.
-func (b *Builder) trialUpstream(ref string, service *routetable.Service, p, before *Table) *Upstream {
+func (b *Builder) trialUpstream(ref string, service *routetable.CompiledUpstream, p, before *Table) *Upstream {
 	var previous *Upstream
 	if before != nil {
 		previous = before.UpstreamByName[service.Name]
@@ -134,7 +134,7 @@ func (b *Builder) trialUpstream(ref string, service *routetable.Service, p, befo
 	u := b.Regions.newUpstream(service, previous)
 	if u != previous {
 		u.Trial = ref
-		u.checkedAlone = u.checkedAlone || present == nil || present.Service != service
+		u.checkedAlone = u.checkedAlone || present == nil || present.CompiledUpstream != service
 		b.completeUpstream(u)
 	}
 	return u
@@ -142,7 +142,7 @@ func (b *Builder) trialUpstream(ref string, service *routetable.Service, p, befo
 
 // fork returns a previous upstream for one on trial that takes the place of u: it has u's
 // connections, unless their number or timeout differs, and nothing else.
-func (u *Upstream) fork(service *routetable.Service) *Upstream {
+func (u *Upstream) fork(service *routetable.CompiledUpstream) *Upstream {
 	f := &Upstream{Shared: newUpstreamState(u.Shared.Pending)}
 	if u.MaxConnections == service.MaxConnections && u.Timeouts.Connect == service.Timeouts.Connect {
 		for _, e := range u.Endpoints {
@@ -154,12 +154,12 @@ func (u *Upstream) fork(service *routetable.Service) *Upstream {
 
 // previousUpstream returns what the live upstream of a service takes over from p, the previous table or
 // nil. When a trial is applied, the new table gets its endpoints with their connections.
-func (p *Table) previousUpstream(service *routetable.Service) *Upstream {
+func (p *Table) previousUpstream(service *routetable.CompiledUpstream) *Upstream {
 	if p == nil {
 		return nil
 	}
 	present := p.UpstreamByName[service.Name]
-	if p.Trial == nil || (present != nil && present.Service == service) {
+	if p.Trial == nil || (present != nil && present.CompiledUpstream == service) {
 		return present
 	}
 	tried := p.Trial.Live.UpstreamByName[service.Name]
@@ -189,20 +189,20 @@ func (p *Table) Maintained() []*Upstream {
 	return p.Trial.maintained
 }
 
-// Rule returns the rule of that name in the table or in the one on trial, or nil.
-func (p *Table) Rule(name string) *routetable.Rule {
-	r := p.Compiled.Rule(name)
+// CompiledRoute returns the rule of that name in the table or in the one on trial, or nil.
+func (p *Table) CompiledRoute(name string) *routetable.CompiledRoute {
+	r := p.Compiled.CompiledRoute(name)
 	if r == nil && p.Trial != nil {
-		r = p.Trial.Table.Rule(name)
+		r = p.Trial.Table.CompiledRoute(name)
 	}
 	return r
 }
 
-// Service returns the service of that name in the table or in the one on trial, or nil.
-func (p *Table) Service(name string) *routetable.Service {
-	u := p.Compiled.Service(name)
+// CompiledUpstream returns the service of that name in the table or in the one on trial, or nil.
+func (p *Table) CompiledUpstream(name string) *routetable.CompiledUpstream {
+	u := p.Compiled.CompiledUpstream(name)
 	if u == nil && p.Trial != nil {
-		u = p.Trial.Table.Service(name)
+		u = p.Trial.Table.CompiledUpstream(name)
 	}
 	return u
 }
@@ -217,10 +217,10 @@ func (p *Table) NamesStayIn(next *Table) bool {
 	if was == is {
 		return true
 	}
-	isSameRule := func(a, b *routetable.Rule) bool { return a == b || a.Name == b.Name }
-	isSameService := func(a, b *routetable.Service) bool { return a.Name == b.Name }
-	return isSubsequence(was.Rules(), is.Rules(), isSameRule) &&
-		isSubsequence(was.Services(), is.Services(), isSameService)
+	isSameRule := func(a, b *routetable.CompiledRoute) bool { return a == b || a.Name == b.Name }
+	isSameService := func(a, b *routetable.CompiledUpstream) bool { return a.Name == b.Name }
+	return isSubsequence(was.CompiledRoutes(), is.CompiledRoutes(), isSameRule) &&
+		isSubsequence(was.CompiledUpstreams(), is.CompiledUpstreams(), isSameService)
 }
 
 // isSubsequence reports whether all has the elements of part, in the same order.
@@ -235,7 +235,7 @@ func isSubsequence[E any](part, all []E, equal func(a, b E) bool) bool {
 
 // HasUpstreams reports whether p has all upstreams of a rule. A table on trial has only those of
 // rules that differ.
-func (p *Table) HasUpstreams(r *routetable.Rule) bool {
+func (p *Table) HasUpstreams(r *routetable.CompiledRoute) bool {
 	for m := r.Mirror; m != nil; m = m.Next {
 		if p.UpstreamByName[m.Upstream.Name] == nil {
 			return false

@@ -16,8 +16,8 @@ import (
 
 // Upstream is a routetable.Upstream in use: with its endpoints, their balancers and what has been learnt of them.
 type Upstream struct {
-	*routetable.Service
-	places          []endpoint.Place
+	*routetable.CompiledUpstream
+	places          []endpoint.Address
 	sources         placeSources         // where places came from; only Builder.Build uses it
 	Endpoints       []*endpoint.Endpoint // one for each of places
 	siblings        []endpoint.Siblings
@@ -28,7 +28,7 @@ type Upstream struct {
 	digests         map[string]uint64             // by region; see Digest
 	RegionPlan      atomic.Pointer[RegionPlan]
 	stickyCookies   atomic.Pointer[StickyCookies]
-	ForwardedRule   *Rule // the rule for requests that other regions forward
+	ForwardedRule   *Route // the rule for requests that other regions forward
 	Shared          *UpstreamState
 
 	Trial        string // the trial that it belongs to; empty = the table in use
@@ -45,7 +45,7 @@ type UpstreamState struct {
 	ReuseFailures  upstream.ReuseFailures
 	latencies      routeLatencies
 	activity       activity
-	Gate           *Gate // where requests wait for a start on demand or for a restart
+	WaitingRoom    *WaitingRoom // where requests wait for a start on demand or for a restart
 
 	// TrialWanted is set while an endpoint in a region without traffic waits for a request as its probe. It has
 	// nothing to do with trials of route tables.
@@ -63,22 +63,22 @@ type UpstreamState struct {
 
 // newUpstream returns the live upstream of a service. What has not changed since previous,
 // the same upstream of the previous table or nil, is kept.
-func (p *Planner) newUpstream(service *routetable.Service, previous *Upstream) *Upstream {
+func (p *Planner) newUpstream(service *routetable.CompiledUpstream, previous *Upstream) *Upstream {
 	if p.addresses.hasCurrentPlaces(previous, service) && (!usesSecretsOrFiles(service) || previous.fits(service)) {
 		return previous
 	}
 	places, sources := p.addresses.places(service, previous)
-	isSameService := previous != nil && previous.Service == service
+	isSameService := previous != nil && previous.CompiledUpstream == service
 	if isSameService && slices.Equal(previous.places, places) && previous.fits(service) {
 		previous.sources = sources
 		return previous
 	}
 	u := &Upstream{
-		Service:      service,
-		places:       places,
-		sources:      sources,
-		otherRegions: otherRegions(places, p.region),
-		checkedAlone: service.OnDemand != nil,
+		CompiledUpstream: service,
+		places:           places,
+		sources:          sources,
+		otherRegions:     otherRegions(places, p.region),
+		checkedAlone:     service.OnDemand != nil,
 	}
 	u.digests = digestsOf(service)
 	if previous != nil {
@@ -86,29 +86,29 @@ func (p *Planner) newUpstream(service *routetable.Service, previous *Upstream) *
 	} else {
 		u.Shared = newUpstreamState(new(atomic.Int64))
 	}
-	u.Shared.Gate.configure(time.Now(), gateModeOf(service))
+	u.Shared.WaitingRoom.configure(time.Now(), gateModeOf(service))
 	p.addEndpoints(u, previous)
 	return u
 }
 
 // usesSecretsOrFiles reports whether the endpoints of a service must be replaced when a secret or a TLS file changes.
-func usesSecretsOrFiles(service *routetable.Service) bool {
+func usesSecretsOrFiles(service *routetable.CompiledUpstream) bool {
 	return service.TLS.CA != "" || service.TLS.Cert != "" || service.Spec.Credentials != nil
 }
 
 // fits reports whether all endpoints can be kept.
-func (u *Upstream) fits(service *routetable.Service) bool {
+func (u *Upstream) fits(service *routetable.CompiledUpstream) bool {
 	return !slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return !e.Fits(service) })
 }
 
 // newUpstreamState returns the state of a new upstream, whose waiting requests pending counts.
 func newUpstreamState(pending *atomic.Int64) *UpstreamState {
 	return &UpstreamState{
-		Pending:  pending,
-		Gate:     newGate(pending),
-		Budget:   failover.NewRetryBudget(time.Now()),
-		gateways: map[string]*regionGateways{},
-		results:  map[string]*regionResults{},
+		Pending:     pending,
+		WaitingRoom: newWaitingRoom(pending),
+		Budget:      failover.NewRetryBudget(time.Now()),
+		gateways:    map[string]*regionGateways{},
+		results:     map[string]*regionResults{},
 	}
 }
 
@@ -121,14 +121,14 @@ func (p *Planner) addEndpoints(u, previous *Upstream) {
 	remote := map[string][]failover.Candidate{}
 	for _, place := range u.places {
 		e := previous.endpointAt(place)
-		if e == nil || !e.Fits(u.Service) {
+		if e == nil || !e.Fits(u.CompiledUpstream) {
 			e = p.newEndpoint(u, place, e)
 		}
 		e = e.At(place)
 		if place.Gone {
-			e.Unusable = "no such name: " + place.Address.Host
+			e.Unusable = "no such name: " + place.Configured.Host
 		}
-		e.Configure(u.Service)
+		e.Configure(u.CompiledUpstream)
 		u.Endpoints = append(u.Endpoints, e)
 		u.EndpointOf[e.State] = e
 		switch {
@@ -136,7 +136,7 @@ func (p *Planner) addEndpoints(u, previous *Upstream) {
 		case e.Local:
 			local = append(local, candidate(e, scale))
 		case u.Failover && (u.Direct || u.Balance == routetable.ConsistentHash):
-			remote[place.Address.Region] = append(remote[place.Address.Region], candidate(e, scale))
+			remote[place.Configured.Region] = append(remote[place.Configured.Region], candidate(e, scale))
 		}
 	}
 	u.siblings = endpoint.GroupSiblings(u.Endpoints)
@@ -148,9 +148,9 @@ func (p *Planner) addEndpoints(u, previous *Upstream) {
 }
 
 // newEndpoint returns the endpoint of u at a place. replaced is the endpoint that was there with other settings, or nil.
-func (p *Planner) newEndpoint(u *Upstream, place endpoint.Place, replaced *endpoint.Endpoint) *endpoint.Endpoint {
-	e := p.node.New(u.Service, place, u.Shared.Pending)
-	e.Unusable = cmp.Or(e.Unusable, p.addresses.whyEmpty(place.Address))
+func (p *Planner) newEndpoint(u *Upstream, place endpoint.Address, replaced *endpoint.Endpoint) *endpoint.Endpoint {
+	e := p.node.New(u.CompiledUpstream, place, u.Shared.Pending)
+	e.Unusable = cmp.Or(e.Unusable, p.addresses.whyEmpty(place.Configured))
 	isCheckedHere := u.Check != nil && (e.Local || u.Direct)
 	if isCheckedHere && (replaced == nil || replaced.State.IsNew() || replaced.State.FailsChecks()) {
 		e.State.AwaitFirstCheck(e.Created) // Configure undoes this for an endpoint that skips the check
@@ -167,12 +167,12 @@ func (u *Upstream) newBalancer(candidates []failover.Candidate) *failover.Balanc
 }
 
 // endpointAt returns the endpoint at a place, or nil. u may be nil.
-func (u *Upstream) endpointAt(p endpoint.Place) *endpoint.Endpoint {
+func (u *Upstream) endpointAt(p endpoint.Address) *endpoint.Endpoint {
 	if u == nil {
 		return nil
 	}
 	for _, e := range u.Endpoints {
-		if e.IP == p.IP && e.Address.URL == p.Address.URL && e.Address.Region == p.Address.Region {
+		if e.IP == p.IP && e.Configured.URL == p.Configured.URL && e.Configured.Region == p.Configured.Region {
 			return e
 		}
 	}

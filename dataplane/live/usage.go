@@ -19,7 +19,7 @@ func (u *usage) look(now time.Time, requests uint64, busy bool) {
 
 // Look is called ten times a second with the number of requests so far, whether some are in progress, and whether an
 // endpoint runs as far as is known.
-func (g *Gate) Look(now time.Time, requests uint64, busy, runs bool) {
+func (g *WaitingRoom) Look(now time.Time, requests uint64, busy, runs bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.look(now, requests, busy || g.isWanted(now))
@@ -31,7 +31,12 @@ func (g *Gate) Look(now time.Time, requests uint64, busy, runs bool) {
 
 // Rest closes the gate if the upstream has not been used for idle, so that it can be stopped. Otherwise it returns how long
 // ago that was.
-func (g *Gate) Rest(now time.Time, idle time.Duration, requests uint64, busy bool) (used time.Duration, rests bool) {
+func (g *WaitingRoom) Rest(
+	now time.Time,
+	idle time.Duration,
+	requests uint64,
+	busy bool,
+) (used time.Duration, rests bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.look(now, requests, busy || g.isWanted(now))

@@ -54,7 +54,7 @@ type RemoteEndpoint struct {
 
 // ServerOf returns the address of the server that conn, a connection to e, has reached.
 func ServerOf(e *endpoint.Endpoint, conn net.Conn) string {
-	if _, err := netip.ParseAddr(e.Address.Host); err != nil && !e.IP.IsValid() && e.Address.Socket == "" {
+	if _, err := netip.ParseAddr(e.Configured.Host); err != nil && !e.IP.IsValid() && e.Configured.Socket == "" {
 		return conn.RemoteAddr().String() // the host name was resolved while dialing
 	}
 	return addressOf(e)
@@ -62,8 +62,8 @@ func ServerOf(e *endpoint.Endpoint, conn net.Conn) string {
 
 // addressOf returns the address of e in a form that does not depend on how its URL is written.
 func addressOf(e *endpoint.Endpoint) string {
-	if e.Address.Socket != "" {
-		return e.Address.Socket
+	if e.Configured.Socket != "" {
+		return e.Configured.Socket
 	}
 	if at, err := netip.ParseAddrPort(e.HostPort()); err == nil {
 		return netip.AddrPortFrom(at.Addr().Unmap(), at.Port()).String()
@@ -89,9 +89,9 @@ type groupKey struct {
 type group struct {
 	key      groupKey
 	records  map[*Record]struct{}
-	service  *routetable.Service // the upstream that the connections belong to now
-	endpoint *endpoint.Endpoint  // the endpoint that counts them now
-	isListed bool                // endpoint is in the current table
+	service  *routetable.CompiledUpstream // the upstream that the connections belong to now
+	endpoint *endpoint.Endpoint           // the endpoint that counts them now
+	isListed bool                         // endpoint is in the current table
 
 	// Gossip may lag behind a new connection, so only a change for the worse ends it.
 	sawGateway, sawHealthy bool
@@ -104,7 +104,7 @@ func (g *Registry) Add(r *Record, u *live.Upstream, e *endpoint.Endpoint, mesh *
 	key := groupKey{r.Path, e.State}
 	in := g.groups[key]
 	if in == nil {
-		in = &group{key: key, records: map[*Record]struct{}{}, service: u.Service, endpoint: e}
+		in = &group{key: key, records: map[*Record]struct{}{}, service: u.CompiledUpstream, endpoint: e}
 		in.follow(g.table)
 		g.groups[key] = in
 	}
@@ -114,7 +114,7 @@ func (g *Registry) Add(r *Record, u *live.Upstream, e *endpoint.Endpoint, mesh *
 	r.original = e.State
 	in.records[r] = struct{}{}
 	r.countAt(in.endpoint.State, 1)
-	if needsNewLease(u.Service, e, in.service, in.endpoint) {
+	if needsNewLease(u.CompiledUpstream, e, in.service, in.endpoint) {
 		old := r.replaceLease(in.endpoint.Pool)
 		old.End(time.Now())
 	}
@@ -216,7 +216,7 @@ func (in *group) follow(table *live.Table) (replaced []upstream.Lease) {
 	if u == nil {
 		return nil
 	}
-	isMoved := needsNewLease(in.service, in.endpoint, u.Service, e)
+	isMoved := needsNewLease(in.service, in.endpoint, u.CompiledUpstream, e)
 	if isMoved || e.State != in.endpoint.State {
 		for r := range in.records {
 			r.countAt(in.endpoint.State, -1)
@@ -226,7 +226,7 @@ func (in *group) follow(table *live.Table) (replaced []upstream.Lease) {
 			}
 		}
 	}
-	in.service = u.Service
+	in.service = u.CompiledUpstream
 	in.endpoint = e
 	return replaced
 }
@@ -244,7 +244,7 @@ func (in *group) find(table *live.Table) (*live.Upstream, *endpoint.Endpoint) {
 	if e := in.endpointIn(u); e != nil {
 		return u, e
 	}
-	if rule := table.Rule(in.key.Route); rule != nil {
+	if rule := table.CompiledRoute(in.key.Route); rule != nil {
 		for _, target := range rule.Targets {
 			u := table.UpstreamByName[target.Upstream.Name]
 			if e := in.endpointIn(u); e != nil {
@@ -276,8 +276,8 @@ func (in *group) endpointIn(u *live.Upstream) *endpoint.Endpoint {
 	}
 	for _, e := range u.Endpoints {
 		// A new host name has no address yet, so it is compared with the name that it replaces.
-		isUnresolved := !e.IP.IsValid() && e.Address.Socket == ""
-		if addressOf(e) == in.key.Server || (isUnresolved && e.Address.HostPort == in.endpoint.Address.HostPort) {
+		isUnresolved := !e.IP.IsValid() && e.Configured.Socket == ""
+		if addressOf(e) == in.key.Server || (isUnresolved && e.Configured.HostPort == in.endpoint.Configured.HostPort) {
 			return e
 		}
 	}
@@ -294,9 +294,9 @@ func isSameCheck(a, b *routetable.HealthCheck) bool {
 // needsNewLease reports whether a connection needs another lease when it moves from one endpoint to another. Whether
 // max_connections is set decides whether a connection takes a slot.
 func needsNewLease(
-	before *routetable.Service,
+	before *routetable.CompiledUpstream,
 	from *endpoint.Endpoint,
-	after *routetable.Service,
+	after *routetable.CompiledUpstream,
 	to *endpoint.Endpoint,
 ) bool {
 	return from.Pool != to.Pool || endpoint.MaxStreams(before) != endpoint.MaxStreams(after)

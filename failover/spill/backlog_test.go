@@ -92,7 +92,7 @@ func (r *pooledRun) advance(at time.Duration, n *pooledNode) {
 }
 
 func (r *pooledRun) end(at time.Duration, n *pooledNode, c call, work time.Duration) {
-	result := spill.Result{Rank: spill.Normal, Outcome: spill.Served, Waited: at - c.began, Usual: evenly(max(usual, work*5/4))}
+	result := spill.Sample{Rank: spill.Normal, Outcome: spill.Served, Waited: at - c.began, Usual: evenly(max(usual, work*5/4))}
 	if result.Waited > patience {
 		result.Outcome = spill.Unanswered
 	}

@@ -39,27 +39,27 @@ type baseline struct {
 	// jitter is by how much a delay is shorter than the previous delay, on average, beyond the usual spread of their
 	// routes. A growing queue adds nothing to it.
 	jitter    time.Duration
-	last      Result
+	last      Sample
 	responses int // up to jitterMemory
 }
 
 // typicalWait returns the wait that at most half of the requests like r exceed while there is no queue.
-func (b *baseline) typicalWait(r Result) time.Duration {
+func (b *baseline) typicalWait(r Sample) time.Duration {
 	return r.Usual.P50 + b.delay + typicalJitters*b.jitter
 }
 
 // allowedWait returns the typical wait behind the longest allowed queue. That queue does not grow with the region's
 // delay, because the timeout of health checks does not either.
-func (b *baseline) allowedWait(r Result) time.Duration { return b.typicalWait(r) + allowedQueue }
+func (b *baseline) allowedWait(r Sample) time.Duration { return b.typicalWait(r) + allowedQueue }
 
 // isAboveTypical reports whether a request has waited longer than half of the requests do without a queue.
-func (b *baseline) isAboveTypical(r Result) bool { return r.Waited > b.typicalWait(r) }
+func (b *baseline) isAboveTypical(r Sample) bool { return r.Waited > b.typicalWait(r) }
 
 // isSlow reports whether a request has waited longer than a typical request may. That is often chance.
-func (b *baseline) isSlow(r Result) bool { return r.Waited > b.allowedWait(r) }
+func (b *baseline) isSlow(r Sample) bool { return r.Waited > b.allowedWait(r) }
 
 // isLate reports whether a request has waited longer than even a slow request may. That is rarely chance.
-func (b *baseline) isLate(r Result) bool {
+func (b *baseline) isLate(r Sample) bool {
 	return r.Waited > r.Usual.P90+b.delay+slowJitters*b.jitter+allowedQueue
 }
 
@@ -69,7 +69,7 @@ func (b *baseline) isUneven() bool {
 }
 
 // observeResponse takes the delay of a response into account.
-func (b *baseline) observeResponse(r Result) {
+func (b *baseline) observeResponse(r Sample) {
 	if b.responses == 0 {
 		b.delay = r.delay() // too long if it includes a new connection or the queue of other nodes
 	} else {

@@ -40,7 +40,7 @@ type control struct {
 	round    round
 	recent   tally // since the last cut
 	baseline baseline
-	trial    trial
+	trial    experiment
 	backlog  backlog
 }
 
@@ -52,7 +52,7 @@ func (c *control) noteRefusal(now time.Time) {
 }
 
 // observe takes a result into account. waiting is the number of requests that still hold a slot.
-func (c *control) observe(now time.Time, r Result, waiting float64) {
+func (c *control) observe(now time.Time, r Sample, waiting float64) {
 	if r.Outcome != Unanswered && r.showsQueue() {
 		c.baseline.observeResponse(r)
 	}
@@ -96,7 +96,7 @@ func (c *control) hasQueue() bool {
 }
 
 // count adds a result to the round and to the recent results.
-func (c *control) count(now time.Time, r Result) {
+func (c *control) count(now time.Time, r Sample) {
 	isLate := c.baseline.isLate(r)
 	if c.isOpen() && isLate && !c.round.hasLate && c.round.failed == 0 {
 		c.round = round{} // earlier results would hide a new queue for one more round
@@ -249,14 +249,14 @@ func (c *control) endTrial(now time.Time) {
 	if c.trial.hasFailures() && c.recent.share() <= c.trial.before.share()/10 {
 		c.shedAt = now
 	}
-	c.trial = trial{}
+	c.trial = experiment{}
 	c.calmFrom = now.Add(calmAfter)
 }
 
 // undoTrial ends a trial whose cuts have made no difference, and gives the slots back.
 func (c *control) undoTrial(now time.Time) {
 	c.slots = max(c.slots, c.trial.slots)
-	c.trial = trial{}
+	c.trial = experiment{}
 	c.recent = tally{}
 	c.calmFrom = now
 }

@@ -64,11 +64,11 @@ type Slot struct {
 func (s Slot) IsHeld() bool { return s.gate != nil }
 
 // Cancel frees the slot of a request that says nothing about the region.
-func (s Slot) Cancel(now time.Time) { s.Release(now, 0, Result{}) }
+func (s Slot) Cancel(now time.Time) { s.Release(now, 0, Sample{}) }
 
 // Release frees the slot, and takes the result into account. client is the hash of the client's address. The rank of
 // the result is ignored.
-func (s Slot) Release(now time.Time, client uint64, r Result) {
+func (s Slot) Release(now time.Time, client uint64, r Sample) {
 	if !s.IsHeld() {
 		return
 	}

@@ -67,7 +67,7 @@ func (l *Limit) claim(now time.Time, rank Rank) bool {
 }
 
 // Done frees the slot of a request, and takes its result into account.
-func (l *Limit) Done(now time.Time, t Ticket, r Result) {
+func (l *Limit) Done(now time.Time, t Ticket, r Sample) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.holders.remove(t)

@@ -185,7 +185,7 @@ func TestASlowFirstResponseDoesNotLengthenTheAllowedQueue(t *testing.T) {
 		for range 5 {
 			ticket, _ := l.Admit(now, spill.Normal)
 			now = now.Add(waited)
-			l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: evenly(usual)})
+			l.Done(now, ticket, spill.Sample{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: evenly(usual)})
 			waited = first + queue
 		}
 		if isOpen := l.IsOpen(now); isOpen != wantsOpen {
@@ -208,7 +208,7 @@ func overloaded(t *testing.T) (*spill.Limit, time.Time) {
 			t.Fatal("an open limit refuses a request")
 		}
 		now = now.Add(waited)
-		l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: evenly(usual)})
+		l.Done(now, ticket, spill.Sample{Rank: spill.Normal, Outcome: spill.Served, Waited: waited, Usual: evenly(usual)})
 	}
 	return l, now
 }
@@ -257,7 +257,7 @@ func TestALimitOpensWhenItIsNoLongerNeeded(t *testing.T) {
 	for range 300 {
 		now = now.Add(100 * time.Millisecond)
 		if ticket, ok := l.Admit(now, spill.Normal); ok {
-			l.Done(now, ticket, spill.Result{Rank: spill.Normal, Outcome: spill.Served, Usual: evenly(usual)})
+			l.Done(now, ticket, spill.Sample{Rank: spill.Normal, Outcome: spill.Served, Usual: evenly(usual)})
 		}
 	}
 	if !l.IsOpen(now) || l.IsFull(now) {

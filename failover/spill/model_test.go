@@ -53,7 +53,7 @@ type record struct {
 	isMoved   bool
 	rank      spill.Rank
 	isRefused bool
-	outcome   spill.Outcome
+	outcome   spill.Signal
 	waited    time.Duration // only for the region's own clients
 }
 
@@ -87,7 +87,7 @@ type response struct {
 	at     time.Duration
 	limit  *spill.Limit
 	ticket spill.Ticket
-	result spill.Result
+	result spill.Sample
 }
 
 // responses is a heap, with the earliest response first.
@@ -141,7 +141,7 @@ func (r *modelRun) move(at time.Duration) record {
 	if !ok {
 		return record{at: at, isMoved: true, rank: rank, isRefused: true}
 	}
-	result := spill.Result{Rank: rank, Outcome: spill.Served, Waited: r.pollTime, Usual: evenly(r.pollTime)}
+	result := spill.Sample{Rank: rank, Outcome: spill.Served, Waited: r.pollTime, Usual: evenly(r.pollTime)}
 	if r.polls == 0 || r.random.Float64() >= r.polls {
 		result.Outcome, result.Waited = r.serve(at, r.roundTrip)
 		result.Usual = cmp.Or(r.usual, evenly(usual))
@@ -151,7 +151,7 @@ func (r *modelRun) move(at time.Duration) record {
 }
 
 // serve puts a request in the queue. The region also works on the requests whose clients have given up.
-func (r *modelRun) serve(at, roundTrip time.Duration) (outcome spill.Outcome, waited time.Duration) {
+func (r *modelRun) serve(at, roundTrip time.Duration) (outcome spill.Signal, waited time.Duration) {
 	const latency = 20 * time.Millisecond
 	queue := max(0, r.freeAt-at)
 	if r.maxWait > 0 && queue > r.maxWait {

@@ -62,7 +62,7 @@ func (n *node) moveWithErrors(failingClient func(i uint64) uint64) (refused int)
 			continue
 		}
 		client := i % 5
-		result := spill.Result{Outcome: spill.Served, Waited: 10 * time.Millisecond, Usual: evenly(usual)}
+		result := spill.Sample{Outcome: spill.Served, Waited: 10 * time.Millisecond, Usual: evenly(usual)}
 		if i%2 == 0 {
 			client = failingClient(i)
 			result.Outcome = spill.Failed

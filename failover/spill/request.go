@@ -22,21 +22,21 @@ const (
 // parts has the multiple of a limit's slots that each rank may fill.
 var parts = [...]float64{Low: 0.7, Normal: 1, High: 1.4, Critical: 2, Session: 3, Probe: 1}
 
-// Outcome says how a request has ended.
-type Outcome uint8
+// Signal says how a request has ended.
+type Signal uint8
 
 // The outcomes of requests.
 const (
-	Unknown    Outcome = iota // the request says nothing about the region's load
-	Served                    // a response without a server error
-	Failed                    // a server error or a rejection
-	Unanswered                // a timeout, or a client that gave up after waiting longer than usual
+	Unknown    Signal = iota // the request says nothing about the region's load
+	Served                   // a response without a server error
+	Failed                   // a server error or a rejection
+	Unanswered               // a timeout, or a client that gave up after waiting longer than usual
 )
 
-// A Result describes a request that has held a slot.
-type Result struct {
+// A Sample describes a request that has held a slot.
+type Sample struct {
 	Rank    Rank
-	Outcome Outcome
+	Outcome Signal
 	Waited  time.Duration        // for the response head
 	Usual   failover.Percentiles // how long the requests of its route wait without a queue
 
@@ -44,11 +44,11 @@ type Result struct {
 }
 
 // delay returns how much longer the request has waited than the quick requests of its route usually do.
-func (r Result) delay() time.Duration { return max(0, r.Waited-r.Usual.P10) }
+func (r Sample) delay() time.Duration { return max(0, r.Waited-r.Usual.P10) }
 
 // spread returns by how much the waits of the request's route usually differ.
-func (r Result) spread() time.Duration { return r.Usual.P90 - r.Usual.P10 }
+func (r Sample) spread() time.Duration { return r.Usual.P90 - r.Usual.P10 }
 
 // showsQueue reports whether the request's wait says how long the queue is. A quick error has not been in the queue,
 // whereas a slow error may be a timeout behind the gateway.
-func (r Result) showsQueue() bool { return r.Outcome != Failed || r.delay() > 0 }
+func (r Sample) showsQueue() bool { return r.Outcome != Failed || r.delay() > 0 }

@@ -39,11 +39,11 @@ type round struct {
 	parts float64       // the sum of the parts of the results' ranks
 	held  time.Duration // the sum of the waits, each cut off at the allowed time
 
-	latest []Result // at most keptResults, without quick errors
+	latest []Sample // at most keptResults, without quick errors
 }
 
 // add counts a result. allowed is how long such a request may wait.
-func (r *round) add(now time.Time, result Result, allowed time.Duration) {
+func (r *round) add(now time.Time, result Sample, allowed time.Duration) {
 	if r.results == 0 {
 		r.began = now
 	}
@@ -61,7 +61,7 @@ func (r *round) add(now time.Time, result Result, allowed time.Duration) {
 
 // mostly reports whether three quarters of the latest results meet a condition. A queue delays every request,
 // whereas slow calls and long polls are a minority.
-func (r *round) mostly(holds func(Result) bool) bool {
+func (r *round) mostly(holds func(Sample) bool) bool {
 	var count int
 	for _, result := range r.latest {
 		if holds(result) {
@@ -101,7 +101,7 @@ func (r *round) interval(now time.Time) time.Duration {
 // A tally counts results.
 type tally struct{ results, failed float64 }
 
-func (t *tally) count(o Outcome) {
+func (t *tally) count(o Signal) {
 	t.results++
 	if o != Served {
 		t.failed++

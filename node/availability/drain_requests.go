@@ -67,13 +67,13 @@ func (a *Manager) RequestRotation(
 	ctx context.Context,
 	name string,
 	ask roster.DrainRequest,
-) (report roster.Node, isKept bool, err error) {
+) (report roster.Report, isKept bool, err error) {
 	to, err := a.members.LiveNode(name, a.self.Config.Node.Name)
 	if err != nil {
-		return roster.Node{}, false, err
+		return roster.Report{}, false, err
 	}
 	if ask.Keep && members.IsBefore060(to.Report.Build) {
-		return roster.Node{}, false, api.NewProblem(
+		return roster.Report{}, false, api.NewProblem(
 			http.StatusConflict,
 			"%s runs meshgw %s, which cannot keep a drain: upgrade it, or drain it without --keep",
 			name,
@@ -102,7 +102,7 @@ func (a *Manager) awaitRotation(
 	ctx context.Context,
 	name string,
 	ask roster.DrainRequest,
-) (report roster.Node, isKept bool, err error) {
+) (report roster.Report, isKept bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, rotateTimeout)
 	defer cancel()
 	hint := "Try its own admin port"
@@ -120,7 +120,7 @@ func (a *Manager) awaitRotation(
 			}
 		}
 		if !loop.Pause(ctx, 50*time.Millisecond) {
-			return roster.Node{}, false, api.NewProblem(
+			return roster.Report{}, false, api.NewProblem(
 				http.StatusGatewayTimeout,
 				"%s did not do it within %v, and the request was withdrawn. %s",
 				name,

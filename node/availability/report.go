@@ -17,10 +17,10 @@ import (
 
 // Report is the report of this node, which all others receive.
 type Report struct {
-	constant roster.Node // what does not change while the node runs
+	constant roster.Report // what does not change while the node runs
 	roster   *roster.Roster
 	listen   func() roster.Listen
-	// listeners returns the names of the listeners for clients, in the format of roster.Node.
+	// listeners returns the names of the listeners for clients, in the format of roster.Report.
 	listeners func() string
 	routes    func() roster.Routes
 	push      func() // sends the report to the mesh soon
@@ -33,12 +33,12 @@ type Report struct {
 	weight atomic.Int64
 	load   atomic.Pointer[roster.Load]
 
-	mu   sync.Mutex  // held while the report is built, so that no older one replaces a newer
-	sent roster.Node // the last report
+	mu   sync.Mutex    // held while the report is built, so that no older one replaces a newer
+	sent roster.Report // the last report
 }
 
 // NewReport returns the report of a starting node. authority is the ACME directory whose certificates the node
-// shares with other nodes, or empty. publicAddresses is the value of roster.Node.PublicAddresses.
+// shares with other nodes, or empty. publicAddresses is the value of roster.Report.PublicAddresses.
 func NewReport(
 	self *local.Node,
 	reports *roster.Roster,
@@ -49,7 +49,7 @@ func NewReport(
 ) *Report {
 	node := self.Config.Node
 	r := &Report{
-		constant: roster.Node{
+		constant: roster.Report{
 			ID:              self.Identity.ID,
 			Incarnation:     self.Identity.Incarnation,
 			Name:            node.Name,
@@ -76,10 +76,10 @@ func NewReport(
 }
 
 // State returns the report without addresses and routes.
-func (r *Report) State() roster.Node {
+func (r *Report) State() roster.Report {
 	node := r.constant
 	node.Reports = roster.NewestReports
-	node.LimitMessages = roster.LimitLedger
+	node.Capability = roster.LimitLedger
 	node.Weight = int(r.weight.Load())
 	node.Phase = r.Phase()
 	node.Load = *r.load.Load()
@@ -113,7 +113,7 @@ func (r *Report) update() {
 }
 
 // build returns the whole report. The caller holds r.mu.
-func (r *Report) build() roster.Node {
+func (r *Report) build() roster.Report {
 	node := r.State()
 	node.Listen = r.listen()
 	node.Listeners = r.listeners()
@@ -122,7 +122,7 @@ func (r *Report) build() roster.Node {
 }
 
 // set replaces the report and returns whether it changed. The caller holds r.mu.
-func (r *Report) set(node roster.Node) bool {
+func (r *Report) set(node roster.Report) bool {
 	r.sent = node
 	return r.roster.SetSelf(node)
 }
@@ -163,7 +163,7 @@ func (r *Report) Introduce(ctx context.Context) {
 
 // onlyTableChanged reports whether a new report differs from the last one by the served table, besides the load, which
 // is reported when it has changed enough.
-func onlyTableChanged(sent, now roster.Node) bool {
+func onlyTableChanged(sent, now roster.Report) bool {
 	if sent.Routes.Version >= now.Routes.Version {
 		return false
 	}

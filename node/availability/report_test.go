@@ -8,7 +8,7 @@ import (
 
 func newTestReport() (r *Report, sent *int) {
 	r, sent = new(Report), new(int)
-	r.constant, r.roster = roster.Node{ID: "id-a", Incarnation: 1, Name: "a", Region: "eu"}, roster.New("id-a", 1)
+	r.constant, r.roster = roster.Report{ID: "id-a", Incarnation: 1, Name: "a", Region: "eu"}, roster.New("id-a", 1)
 	r.listen, r.routes = func() roster.Listen { return roster.Listen{} }, func() roster.Routes { return roster.Routes{Version: 7} }
 	r.listeners = func() string { return "http" }
 	r.push = func() { *sent++ }

@@ -12,8 +12,8 @@ import (
 // host has that key. The whole map is nil if no route has it.
 type askRoutes map[string]string
 
-func newAskRoutes(rules []*routetable.Rule) askRoutes {
-	if !slices.ContainsFunc(rules, func(rule *routetable.Rule) bool { return rule.Spec.TLSAsk != "" }) {
+func newAskRoutes(rules []*routetable.CompiledRoute) askRoutes {
+	if !slices.ContainsFunc(rules, func(rule *routetable.CompiledRoute) bool { return rule.Spec.TLSAsk != "" }) {
 		return nil
 	}
 	routes := askRoutes{}
@@ -36,7 +36,7 @@ func newAskRoutes(rules []*routetable.Rule) askRoutes {
 
 // leavesRenewalsAlone reports whether a rule says nothing about certificates on demand. Such a rule, for example a rate
 // limit for one customer's domain, must not let the certificate of that domain expire.
-func leavesRenewalsAlone(rule *routetable.Rule) bool {
+func leavesRenewalsAlone(rule *routetable.CompiledRoute) bool {
 	return rule.Spec.TLSAsk == "" && rule.Spec.TLS != "off" && !rule.Passthrough
 }
 

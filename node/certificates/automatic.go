@@ -196,11 +196,13 @@ func (a *Automatic) File() *saved.File { return a.file }
 func (a *Automatic) Connect(mesh Mesh) { a.mesh = mesh }
 
 // SetRoutes replaces the routes whose hosts get certificates.
-func (a *Automatic) SetRoutes(rules []*routetable.Rule) { a.setNames(newNames(a.selected, rules)) }
+func (a *Automatic) SetRoutes(rules []*routetable.CompiledRoute) {
+	a.setNames(newNames(a.selected, rules))
+}
 
 // SetTable is like SetRoutes, but also covers the routes of the table's listeners with tls.auto.
 func (a *Automatic) SetTable(table *routetable.Table) {
-	a.setNames(newNames(a.selected, table.Rules(), table.Listeners()...))
+	a.setNames(newNames(a.selected, table.CompiledRoutes(), table.Listeners()...))
 }
 
 func (a *Automatic) setNames(n *names) {

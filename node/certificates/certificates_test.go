@@ -28,7 +28,7 @@ import (
 
 func TestAPassthroughHostGetsNoCertificateForItsPlainHTTPRoute(t *testing.T) {
 	t.Parallel()
-	rules := []*routetable.Rule{
+	rules := []*routetable.CompiledRoute{
 		{TCP: true, Passthrough: true, Spec: &routetable.Route{Hosts: []string{"Mail.example", "*.db.example"}}},
 		{TCP: true, Passthrough: true, Spec: &routetable.Route{Hosts: []string{"chat.example"}, Listeners: []string{"xmpp"}}},
 		{Spec: &routetable.Route{Hosts: []string{"mail.example", "chat.example", "console.db.example"}}},
@@ -42,7 +42,7 @@ func TestAPassthroughHostGetsNoCertificateForItsPlainHTTPRoute(t *testing.T) {
 
 func TestWhichNamesGetCertificates(t *testing.T) {
 	t.Parallel()
-	rules := []*routetable.Rule{
+	rules := []*routetable.CompiledRoute{
 		{Spec: &routetable.Route{Hosts: []string{"Shop.example", "*.shop.example", "*", "192.0.2.1", "Localhost"}}},
 		{Spec: &routetable.Route{Hosts: []string{"old.example"}, TLS: "off"}},
 		{Spec: &routetable.Route{Hosts: []string{"new.example", "shop.example"}, TLS: "auto"}},

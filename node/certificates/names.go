@@ -24,7 +24,7 @@ type names struct {
 }
 
 // newNames returns the names for the setting --tls and the rules and listeners of a route table.
-func newNames(setting []string, rules []*routetable.Rule, listeners ...*routetable.Listener) *names {
+func newNames(setting []string, rules []*routetable.CompiledRoute, listeners ...*routetable.Listener) *names {
 	n := &names{words: map[string][]string{}}
 	passed := passthroughHosts(rules)
 	isAuto := map[string]bool{}
@@ -83,7 +83,7 @@ func newNames(setting []string, rules []*routetable.Rule, listeners ...*routetab
 type hostSet map[string]bool
 
 // passthroughHosts returns the hosts whose TLS connections the HTTPS listener passes through.
-func passthroughHosts(rules []*routetable.Rule) hostSet {
+func passthroughHosts(rules []*routetable.CompiledRoute) hostSet {
 	hosts := hostSet{}
 	for _, rule := range rules {
 		if !rule.Passthrough || !isServedByHTTPS(rule) {
@@ -101,7 +101,7 @@ func passthroughHosts(rules []*routetable.Rule) hostSet {
 
 // has reports whether the passthrough hosts include a host of an HTTP rule. A narrower HTTP rule wins over a wildcard
 // if the HTTPS listener serves it.
-func (passed hostSet) has(host string, rule *routetable.Rule) bool {
+func (passed hostSet) has(host string, rule *routetable.CompiledRoute) bool {
 	if passed[host] || isServedByHTTPS(rule) {
 		return passed[host]
 	}
@@ -113,7 +113,7 @@ func (passed hostSet) has(host string, rule *routetable.Rule) bool {
 	return passed["*"]
 }
 
-func isServedByHTTPS(rule *routetable.Rule) bool {
+func isServedByHTTPS(rule *routetable.CompiledRoute) bool {
 	return len(rule.Spec.Listeners) == 0 || slices.Contains(rule.Spec.Listeners, "https")
 }
 

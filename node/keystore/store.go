@@ -136,7 +136,7 @@ func (s *Store) Retain(table *routetable.Table) { s.RetainAll(table) }
 func (s *Store) RetainAll(tables ...*routetable.Table) {
 	used := map[string]bool{}
 	for _, table := range tables {
-		for _, rule := range table.Rules() {
+		for _, rule := range table.CompiledRoutes() {
 			for _, a := range rule.Auth {
 				used[nameOf(a)] = true
 			}
@@ -157,7 +157,7 @@ func (s *Store) RetainAll(tables ...*routetable.Table) {
 }
 
 // MissingFor returns a message for each source that rule needs and that is not loaded yet.
-func (s *Store) MissingFor(rule *routetable.Rule) []string {
+func (s *Store) MissingFor(rule *routetable.CompiledRoute) []string {
 	var all []string
 	for _, a := range rule.Auth {
 		s.mu.Lock()

@@ -66,13 +66,13 @@ func testStore(t *testing.T, path string) *Store {
 	return New(dir, func(netip.AddrPort) bool { return false }, zerolog.Nop())
 }
 
-func ruleWith(t *testing.T, a ...routetable.Auth) (*routetable.Table, *routetable.Rule) {
+func ruleWith(t *testing.T, a ...routetable.Auth) (*routetable.Table, *routetable.CompiledRoute) {
 	t.Helper()
 	table, problems := routetable.Compile(&routetable.Spec{Routes: []routetable.Route{{Name: "r", Respond: &routetable.Respond{Status: 200}, Auth: a}}})
 	if err := problems.Errors(); len(err) > 0 {
 		t.Fatal(err)
 	}
-	return table, table.Rules()[0]
+	return table, table.CompiledRoutes()[0]
 }
 
 func jwtFrom(source string) routetable.Auth {

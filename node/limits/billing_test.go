@@ -90,7 +90,7 @@ func TestThePreviousMonthLeavesOutRefundedRequests(t *testing.T) {
 				test.before(f)
 				for tenant := range counts {
 					for range failures {
-						f.runs[0].Take([]quota.Ask{{Limit: l, Key: f.runs[0].keyOf(l, tenant), Charge: quota.ChargeBack}})
+						f.runs[0].Take([]quota.Cost{{Limit: l, Key: f.runs[0].keyOf(l, tenant), Charge: quota.ChargeBack}})
 						f.runs[0].Count(l, f.runs[0].keyOf(l, tenant), -1)
 						counts[tenant]--
 					}

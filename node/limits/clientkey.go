@@ -10,8 +10,8 @@ import (
 // ClientKey returns where the requests of a client are counted for a limit of the table: the limit for the client's
 // tenant or plan, and the key in that limit. tenant and values are as in exchange.LimitSubjectOf.
 func (l *Limiter) ClientKey(
-	limit *routetable.LimitRule, tenant *routetable.TenantRule, values map[string]string,
-) (*routetable.LimitRule, quota.Key, error) {
+	limit *routetable.CompiledLimit, tenant *routetable.CompiledTenant, values map[string]string,
+) (*routetable.CompiledLimit, quota.Key, error) {
 	own := limit.For(tenant)
 	subject, err := exchange.LimitSubjectOf(own.Key, tenant, values)
 	if err != nil {
@@ -21,7 +21,7 @@ func (l *Limiter) ClientKey(
 }
 
 // RateOf returns the rate of a limit as the Limiter needs it to compute, read and reset the limit's keys.
-func RateOf(limit *routetable.LimitRule) *quota.Limit {
+func RateOf(limit *routetable.CompiledLimit) *quota.Limit {
 	rate := &quota.Limit{
 		Name:     limit.Name,
 		Burst:    float64(limit.Burst),

@@ -12,7 +12,7 @@ import (
 // NameTenants names the recorded keys of the table's limits that count a cost by tenant. Otherwise a node that has
 // restarted would know a tenant's use, but not whose use it is, until that tenant sends a request.
 func (l *Limiter) NameTenants(table *routetable.Table) {
-	byTenant := slices.DeleteFunc(slices.Clone(table.Limits()), func(r *routetable.LimitRule) bool {
+	byTenant := slices.DeleteFunc(slices.Clone(table.Limits()), func(r *routetable.CompiledLimit) bool {
 		return !r.HasCost() || !r.CountsByTenantAlone()
 	})
 	if len(byTenant) == 0 {

@@ -59,7 +59,7 @@ func TestANewNodeThatIsKilledKeepsItsCountsAndExtraAmounts(t *testing.T) {
 			t.Errorf("the extra amount is %d, want %d", got, extra)
 		}
 
-		billing.Add(n, &quota.Ask{Limit: l, Key: n.Key(l, nil)}, requests)
+		billing.Add(n, &quota.Cost{Limit: l, Key: n.Key(l, nil)}, requests)
 		time.Sleep(2 * time.Second)
 		restarted = afterCrash(t, path)
 		if got := restarted.state.books.UsedNow(restarted.Key(l, nil)); got != requests {

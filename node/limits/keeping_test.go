@@ -135,7 +135,7 @@ func TestNothingIsLeftOfARush(t *testing.T) {
 		stop := net.start(l)
 		defer stop()
 		for i := range 20_000 {
-			asks := []quota.Ask{{Limit: l, Key: a.Key(l, fmt.Append(nil, i))}}
+			asks := []quota.Cost{{Limit: l, Key: a.Key(l, fmt.Append(nil, i))}}
 			if d := a.Take(asks); d.Verdict == quota.Wait {
 				a.Wait(d.Ticket, func() bool { return false })
 			}

@@ -221,7 +221,7 @@ func (l *Limiter) wantsName(d *quota.Decision) bool {
 }
 
 // Take implements dataplane.Limiter.
-func (l *Limiter) Take(asks []quota.Ask) quota.Decision {
+func (l *Limiter) Take(asks []quota.Cost) quota.Decision {
 	l.awaitRelease(asks)
 	var d quota.Decision
 	if slices.ContainsFunc(asks, isRegional) {
@@ -233,7 +233,7 @@ func (l *Limiter) Take(asks []quota.Ask) quota.Decision {
 	return d
 }
 
-func (l *Limiter) takeFrom(e *quota.Engine, asks []quota.Ask) quota.Decision {
+func (l *Limiter) takeFrom(e *quota.Engine, asks []quota.Cost) quota.Decision {
 	d := e.Take(l.now(), asks)
 	if d.Flush {
 		loop.Wake(l.pollNow)

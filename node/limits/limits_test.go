@@ -173,7 +173,7 @@ const settledAfter = 5 * time.Second
 
 // offer sends a request and reports whether it was allowed, at once or after waiting.
 func (n *node) offer(l *quota.Limit) bool {
-	asks := []quota.Ask{{Limit: l, Key: n.Key(l, nil)}}
+	asks := []quota.Cost{{Limit: l, Key: n.Key(l, nil)}}
 	d := n.Take(asks)
 	if d.Verdict == quota.Wait {
 		d = n.Wait(d.Ticket, func() bool { return false })
@@ -359,7 +359,7 @@ func TestWaitEndsWhenTheClientHasGone(t *testing.T) {
 		net.nodes[1].gone = true // keys whose home it is get no answer
 		net.mu.Unlock()
 		for i := range 20 {
-			asks := []quota.Ask{{Limit: l, Key: a.Key(l, []byte{byte(i)})}}
+			asks := []quota.Cost{{Limit: l, Key: a.Key(l, []byte{byte(i)})}}
 			d := a.Take(asks)
 			if d.Verdict != quota.Wait {
 				continue
@@ -429,7 +429,7 @@ func TestWaitingRequestIsDeniedWhenTheLimiterHasEnded(t *testing.T) {
 		n := net.add(t, "a", openTestDir(t))
 		l := &quota.Limit{Name: "l", Rate: 1, Burst: 1, Hold: quota.HoldAuto, Isolated: 0.5}
 		net.start(l)()
-		for n.Take([]quota.Ask{{Limit: l, Key: n.Key(l, nil)}}).Verdict == quota.Allow {
+		for n.Take([]quota.Cost{{Limit: l, Key: n.Key(l, nil)}}).Verdict == quota.Allow {
 		}
 		if n.offer(l) {
 			t.Error("allowed")

@@ -17,7 +17,7 @@ func hundredADay() *quota.Limit {
 func (n *node) offerKeys(t *testing.T, l *quota.Limit, first, count int) {
 	t.Helper()
 	for i := range count {
-		d := n.Take([]quota.Ask{{Limit: l, Key: n.Key(l, []byte(strconv.Itoa(first+i)))}})
+		d := n.Take([]quota.Cost{{Limit: l, Key: n.Key(l, []byte(strconv.Itoa(first+i)))}})
 		if d.Verdict == quota.Wait {
 			d = n.Wait(d.Ticket, func() bool { return false })
 		}

@@ -204,8 +204,8 @@ func (f *fleet) send(l *quota.Limit, admitted []int, requestsOf func(tenant int)
 		clients.Go(func() {
 			for i := range requests {
 				r := nodes[(tenant+i)%len(nodes)]
-				ask := quota.Ask{Limit: l, Key: keyOf(r, tenant)}
-				d := r.Take([]quota.Ask{ask})
+				ask := quota.Cost{Limit: l, Key: keyOf(r, tenant)}
+				d := r.Take([]quota.Cost{ask})
 				if d.Verdict == quota.Wait {
 					d = r.Wait(d.Ticket, func() bool { return false })
 				}
@@ -427,7 +427,7 @@ func TestARefundGoesToTheMonthOfItsReservation(t *testing.T) {
 			f := newFleet(t, lastDay.Add(24*time.Hour-2*time.Minute), l)
 			r := f.runs[1]
 			call := func(key quota.Key, charge quota.Charge, cost int64) {
-				d := r.Take([]quota.Ask{{Limit: l, Key: key, Charge: charge, Cost: cost}})
+				d := r.Take([]quota.Cost{{Limit: l, Key: key, Charge: charge, Amount: cost}})
 				if d.Verdict == quota.Wait {
 					r.Wait(d.Ticket, func() bool { return false })
 				}

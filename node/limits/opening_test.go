@@ -69,9 +69,9 @@ func startAlone(t *testing.T, dir *datadir.Dir, incarnation uint32, l *quota.Lim
 }
 
 func (a *alone) serve(l *quota.Limit, requests int) {
-	ask := quota.Ask{Limit: l, Key: a.Key(l, []byte("acme"))}
+	ask := quota.Cost{Limit: l, Key: a.Key(l, []byte("acme"))}
 	for range requests {
-		d := a.Take([]quota.Ask{ask})
+		d := a.Take([]quota.Cost{ask})
 		if d.Verdict == quota.Wait {
 			d = a.Wait(d.Ticket, func() bool { return false })
 		}
@@ -148,10 +148,10 @@ func TestRequestsThatAreRefundedDuringTheOpeningAreNotBilled(t *testing.T) {
 			a := startAlone(t, dir, 2, l)
 			a.serve(l, 10) // counted in advance
 			time.Sleep(refundAfter)
-			refund := quota.Ask{Limit: l, Key: a.Key(l, []byte("acme")), Charge: quota.ChargeBack}
+			refund := quota.Cost{Limit: l, Key: a.Key(l, []byte("acme")), Charge: quota.ChargeBack}
 			for range 10 {
 				billing.Add(a, &refund, -1)
-				a.Take([]quota.Ask{refund})
+				a.Take([]quota.Cost{refund})
 				time.Sleep(400 * time.Millisecond)
 			}
 			time.Sleep(30 * time.Second)
@@ -230,7 +230,7 @@ func TestTokensThatNoRequestHasUsedStayOffTheBillAfterADowngrade(t *testing.T) {
 			a := startAlone(t, openTestDir(t), 1, l)
 			a.serve(l, 120)
 			time.Sleep(5 * time.Second)
-			a.Take([]quota.Ask{{Limit: l, Key: a.Key(l, []byte("acme")), Cost: lost, Charge: quota.ChargeAlways}})
+			a.Take([]quota.Cost{{Limit: l, Key: a.Key(l, []byte("acme")), Amount: lost, Charge: quota.ChargeAlways}})
 			time.Sleep(5 * time.Second)
 
 			a.setPeers(books.Peer{Name: "old", ID: 2, IsAlive: true, IsOlder: true})

@@ -17,7 +17,7 @@ import (
 // regionalTicket marks the tickets of the regional engine, because both engines number their tickets from one.
 const regionalTicket quota.Ticket = 1 << 63
 
-func isRegional(a quota.Ask) bool { return a.Limit.Regional }
+func isRegional(a quota.Cost) bool { return a.Limit.Regional }
 
 func (l *Limiter) engines() [2]*quota.Engine { return [...]*quota.Engine{l.engine, l.regional} }
 
@@ -45,7 +45,7 @@ func (l *Limiter) configureEngines(all []*quota.Limit) {
 }
 
 // appendByScope appends each of asks to regional or to others.
-func appendByScope(regional, others, asks []quota.Ask) (_, _ []quota.Ask) {
+func appendByScope(regional, others, asks []quota.Cost) (_, _ []quota.Cost) {
 	for _, a := range asks {
 		if isRegional(a) {
 			regional = append(regional, a)
@@ -58,13 +58,13 @@ func appendByScope(regional, others, asks []quota.Ask) (_, _ []quota.Ask) {
 
 // A splitRequest is a waiting request that has limits of both engines.
 type splitRequest struct {
-	regional, others []quota.Ask
+	regional, others []quota.Cost
 	inRegion         quota.Decision // Wait while the request waits for the regional engine, and Allow afterwards
 }
 
 // takeWithRegional decides on a request that has at least one regional limit.
-func (l *Limiter) takeWithRegional(asks []quota.Ask) quota.Decision {
-	var room [2][quota.MaxAsks]quota.Ask
+func (l *Limiter) takeWithRegional(asks []quota.Cost) quota.Decision {
+	var room [2][quota.MaxAsks]quota.Cost
 	regional, others := appendByScope(room[0][:0], room[1][:0], asks)
 	inRegion := l.takeFrom(l.regional, regional)
 	if inRegion.Verdict == quota.Wait {
@@ -77,7 +77,7 @@ func (l *Limiter) takeWithRegional(asks []quota.Ask) quota.Decision {
 }
 
 // takeOthers continues with a request that has limits of both engines, after the regional engine has answered.
-func (l *Limiter) takeOthers(regional, others []quota.Ask, inRegion quota.Decision) quota.Decision {
+func (l *Limiter) takeOthers(regional, others []quota.Cost, inRegion quota.Decision) quota.Decision {
 	d := inRegion
 	if inRegion.Verdict == quota.Allow {
 		d = l.conclude(regional, inRegion, l.takeFrom(l.engine, others))
@@ -110,7 +110,7 @@ func (l *Limiter) awaitNext(t quota.Ticket, gone func() bool, wake <-chan struct
 
 // conclude returns the decision on a request that the regional limits have allowed. It refunds these limits if the
 // other limits have rejected the request.
-func (l *Limiter) conclude(regional []quota.Ask, inRegion, inMesh quota.Decision) quota.Decision {
+func (l *Limiter) conclude(regional []quota.Cost, inRegion, inMesh quota.Decision) quota.Decision {
 	if inMesh.Verdict == quota.Deny {
 		l.refund(regional)
 	}
@@ -122,18 +122,18 @@ func (l *Limiter) conclude(regional []quota.Ask, inRegion, inMesh quota.Decision
 	return d
 }
 
-func (l *Limiter) refund(regional []quota.Ask) {
+func (l *Limiter) refund(regional []quota.Cost) {
 	for _, a := range regional {
 		if a.Limit.Slots == 0 {
 			a.Charge = quota.ChargeBack
-			l.takeFrom(l.regional, []quota.Ask{a})
+			l.takeFrom(l.regional, []quota.Cost{a})
 		}
 	}
 	l.releaseAt(l.regional, regional)
 }
 
 // Release implements dataplane.Limiter.
-func (l *Limiter) Release(asks []quota.Ask) {
+func (l *Limiter) Release(asks []quota.Cost) {
 	for i := range asks {
 		if asks[i].Limit.Slots > 0 {
 			l.releaseAt(l.engineOf(asks[i].Limit), asks[i:i+1])
@@ -141,7 +141,7 @@ func (l *Limiter) Release(asks []quota.Ask) {
 	}
 }
 
-func (l *Limiter) releaseAt(e *quota.Engine, asks []quota.Ask) {
+func (l *Limiter) releaseAt(e *quota.Engine, asks []quota.Cost) {
 	if e.Release(asks) {
 		loop.Wake(l.pollNow)
 	}

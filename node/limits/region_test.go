@@ -29,9 +29,9 @@ func slots(name string, count int64, regional bool) *quota.Limit {
 	return &quota.Limit{Name: name, Slots: count, Hold: quota.HoldAuto, Isolated: 0.5, Regional: regional}
 }
 
-func (n *node) asks(limits ...*quota.Limit) (asks []quota.Ask) {
+func (n *node) asks(limits ...*quota.Limit) (asks []quota.Cost) {
 	for _, l := range limits {
-		asks = append(asks, quota.Ask{Limit: l, Key: n.Key(l, nil)})
+		asks = append(asks, quota.Cost{Limit: l, Key: n.Key(l, nil)})
 	}
 	return asks
 }

@@ -26,9 +26,9 @@ func (l *Limiter) HoldRequests(timeout time.Duration) (release func()) {
 }
 
 // awaitRelease returns when HoldRequests does not hold a request with these asks.
-func (l *Limiter) awaitRelease(asks []quota.Ask) {
+func (l *Limiter) awaitRelease(asks []quota.Cost) {
 	released := l.released.Load()
-	if released != nil && slices.ContainsFunc(asks, func(a quota.Ask) bool { return !a.Limit.Local }) {
+	if released != nil && slices.ContainsFunc(asks, func(a quota.Cost) bool { return !a.Limit.Local }) {
 		<-*released
 	}
 }

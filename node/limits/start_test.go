@@ -25,7 +25,7 @@ func TestAStartingNodeHoldsOnlyTheRequestsOfSharedLimits(t *testing.T) {
 				limit := &quota.Limit{Name: "l", Rate: 100, Burst: 100, Local: test.isLocal}
 				began := time.Now()
 				time.AfterFunc(test.releaseAfter, n.HoldRequests(timeout))
-				d := n.Take([]quota.Ask{{Limit: limit, Key: 1}})
+				d := n.Take([]quota.Cost{{Limit: limit, Key: 1}})
 				if waited := time.Since(began); d.Verdict != quota.Allow || waited != test.want {
 					t.Errorf("got %v after %v, want an admission after %v", d.Verdict, waited, test.want)
 				}

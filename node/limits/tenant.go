@@ -61,9 +61,9 @@ func (u *TenantUsage) Add(other api.TenantUsage) {
 
 // TenantUsage returns what a tenant has used of each hourly, daily and monthly limit that counts by tenant alone. It
 // leaves out the limits of routes that do not admit the tenant. Its cost does not depend on the number of tenants.
-func (l *Limiter) TenantUsage(table *routetable.Table, tenant *routetable.TenantRule) TenantUsage {
+func (l *Limiter) TenantUsage(table *routetable.Table, tenant *routetable.CompiledTenant) TenantUsage {
 	isListed := map[string]bool{}
-	for _, rule := range table.Rules() {
+	for _, rule := range table.CompiledRoutes() {
 		if !rule.AdmitsTenant(tenant) {
 			continue
 		}
@@ -92,7 +92,7 @@ func (l *Limiter) TenantUsage(table *routetable.Table, tenant *routetable.Tenant
 }
 
 // SetAmounts fills in the amounts of a tenant's use of a limit.
-func SetAmounts(q *api.TenantQuota, limit *routetable.LimitRule, count billing.Count) {
+func SetAmounts(q *api.TenantQuota, limit *routetable.CompiledLimit, count billing.Count) {
 	q.Limit = limit.Burst - limit.Overage + count.Extra
 	q.Used = count.Used
 	q.Remaining = max(0, q.Limit-q.Used)
@@ -104,7 +104,7 @@ func SetAmounts(q *api.TenantQuota, limit *routetable.LimitRule, count billing.C
 
 // addQuota adds a tenant's use of a limit, if the tenant's rate is hourly, daily or monthly.
 func (l *Limiter) addQuota(
-	usage *TenantUsage, limit *routetable.LimitRule, tenant *routetable.TenantRule, values map[string]string,
+	usage *TenantUsage, limit *routetable.CompiledLimit, tenant *routetable.CompiledTenant, values map[string]string,
 ) {
 	own, key, err := l.ClientKey(limit, tenant, values)
 	if err != nil || own.Per < time.Hour {
@@ -139,11 +139,11 @@ func (l *Limiter) addQuota(
 }
 
 // ownLimit returns the rate that is set in a tenant's definition as a limit, or nil if the tenant has no such rate.
-func ownLimit(t *routetable.TenantRule) *routetable.LimitRule {
+func ownLimit(t *routetable.CompiledTenant) *routetable.CompiledLimit {
 	if t.N == 0 {
 		return nil
 	}
-	return &routetable.LimitRule{
+	return &routetable.CompiledLimit{
 		Name:   tenantPrefix + t.Name,
 		N:      t.N,
 		Per:    t.Per,
@@ -158,7 +158,7 @@ func ownLimit(t *routetable.TenantRule) *routetable.LimitRule {
 func (l *Limiter) UsageOfTenant(
 	all []api.Limit,
 	table *routetable.Table,
-	tenant *routetable.TenantRule,
+	tenant *routetable.CompiledTenant,
 ) []api.LimitUse {
 	byLimit := l.keysByLimit()
 	l.completeCosts(all, byLimit)
@@ -188,7 +188,7 @@ func (l *Limiter) UsageOfTenant(
 // keysOfTenant returns the tenant's keys of a limit that counts by tenant alone. inUse has the limit's keys at
 // this node.
 func (l *Limiter) keysOfTenant(
-	inUse []api.LimitKey, limit *routetable.LimitRule, tenant *routetable.TenantRule,
+	inUse []api.LimitKey, limit *routetable.CompiledLimit, tenant *routetable.CompiledTenant,
 ) []api.LimitKey {
 	own, rateKey, err := l.ClientKey(limit, tenant, map[string]string{"tenant": tenant.Name})
 	if err != nil {

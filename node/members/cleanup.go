@@ -64,7 +64,7 @@ func (f *FormerNodes) update(present map[string]bool, known []string) (gone []st
 type GoneMembers map[string][]string
 
 // Update processes a member event and returns the IDs whose reports can be deleted.
-func (d GoneMembers) Update(name string, change gossip.Change, known []roster.Node) (forget []string) {
+func (d GoneMembers) Update(name string, change gossip.Change, known []roster.Report) (forget []string) {
 	var now []string
 	for _, node := range known {
 		if node.Name == name {

@@ -22,20 +22,20 @@ func TestReportsOfFormerNodesAreFoundTheSecondTime(t *testing.T) {
 }
 
 func TestOnlyWhoWentIsForgotten(t *testing.T) {
-	old, anew, other := roster.Node{ID: "old", Name: "eu-1"}, roster.Node{ID: "anew", Name: "eu-1"}, roster.Node{ID: "other", Name: "eu-2"}
+	old, anew, other := roster.Report{ID: "old", Name: "eu-1"}, roster.Report{ID: "anew", Name: "eu-1"}, roster.Report{ID: "other", Name: "eu-2"}
 	for name, tt := range map[string]struct {
 		changes []gossip.Change // of eu-1
-		first   []roster.Node   // known at the first
-		then    []roster.Node   // known at the others
+		first   []roster.Report // known at the first
+		then    []roster.Report // known at the others
 		want    []string        // forgotten at the last
 	}{
-		"a node that failed":              {[]gossip.Change{gossip.Failed, gossip.Reaped}, []roster.Node{old, other}, []roster.Node{old, other}, []string{"old"}},
-		"one that left":                   {[]gossip.Change{gossip.Left, gossip.Reaped}, []roster.Node{old}, []roster.Node{old, other}, []string{"old"}},
-		"one that is back without a disk": {[]gossip.Change{gossip.Failed, gossip.Reaped}, []roster.Node{old, other}, []roster.Node{anew, other}, []string{"old"}},
-		"one that came back and went":     {[]gossip.Change{gossip.Failed, gossip.Joined, gossip.Failed, gossip.Reaped}, []roster.Node{old}, []roster.Node{anew}, []string{"anew"}},
-		"one that went before this began": {[]gossip.Change{gossip.Reaped}, []roster.Node{old, other}, nil, []string{"old"}},
-		"one that failed and is back":     {[]gossip.Change{gossip.Failed, gossip.Joined}, []roster.Node{old}, []roster.Node{old}, nil},
-		"one whose tags changed":          {[]gossip.Change{gossip.Updated}, []roster.Node{old}, nil, nil},
+		"a node that failed":              {[]gossip.Change{gossip.Failed, gossip.Reaped}, []roster.Report{old, other}, []roster.Report{old, other}, []string{"old"}},
+		"one that left":                   {[]gossip.Change{gossip.Left, gossip.Reaped}, []roster.Report{old}, []roster.Report{old, other}, []string{"old"}},
+		"one that is back without a disk": {[]gossip.Change{gossip.Failed, gossip.Reaped}, []roster.Report{old, other}, []roster.Report{anew, other}, []string{"old"}},
+		"one that came back and went":     {[]gossip.Change{gossip.Failed, gossip.Joined, gossip.Failed, gossip.Reaped}, []roster.Report{old}, []roster.Report{anew}, []string{"anew"}},
+		"one that went before this began": {[]gossip.Change{gossip.Reaped}, []roster.Report{old, other}, nil, []string{"old"}},
+		"one that failed and is back":     {[]gossip.Change{gossip.Failed, gossip.Joined}, []roster.Report{old}, []roster.Report{old}, nil},
+		"one whose tags changed":          {[]gossip.Change{gossip.Updated}, []roster.Report{old}, nil, nil},
 	} {
 		d, known := GoneMembers{}, tt.first
 		var got []string

@@ -81,7 +81,7 @@ func (m *List) IsLarge(nodes int) bool { return nodes > cmp.Or(m.large, 64) }
 // arrived yet. It is shared and must not be modified.
 type Info struct {
 	Member gossip.Member
-	Report *roster.Node
+	Report *roster.Report
 }
 
 // Alive reports whether Serf lists the member as alive.
@@ -99,7 +99,7 @@ func (m *List) Snapshot() *Snapshot {
 		return last
 	}
 	known := m.mesh.Members()
-	noReport := new(roster.Node)
+	noReport := new(roster.Report)
 	next := &Snapshot{at: now, of: of, All: make([]Info, len(known))}
 	for i, member := range known {
 		next.All[i] = Info{Member: member, Report: cmp.Or(m.Roster.Find(member.Name), noReport)}
@@ -121,7 +121,7 @@ func (m *List) Find(name string) Info {
 			return info
 		}
 	}
-	return Info{Report: new(roster.Node)}
+	return Info{Report: new(roster.Report)}
 }
 
 // RTTAge returns how old round-trip times may be in a mesh of so many members. A node probes about one of them a second,

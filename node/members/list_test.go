@@ -35,7 +35,7 @@ func (l memberList) Peers() (all []gossip.Peer) {
 }
 
 // testMembers returns the members as node b sees them. Those with a report have sent it.
-func testMembers(t *testing.T, reports map[string]roster.Node, list ...gossip.Member) *List {
+func testMembers(t *testing.T, reports map[string]roster.Report, list ...gossip.Member) *List {
 	t.Helper()
 	m := New(Config{Mesh: memberList(list), Self: datadir.Identity{ID: "id-b", Incarnation: 1}})
 	for name, report := range maps.All(reports) {
@@ -64,20 +64,20 @@ func member(name, status string) gossip.Member {
 func TestWhichNodeAppliesItsRouteFile(t *testing.T) {
 	t.Parallel()
 	a, b, c := member("a", api.MemberAlive), member("b", api.MemberAlive), member("c", api.MemberAlive)
-	file, none := roster.Node{Routes: roster.Routes{Brings: 1}}, roster.Node{}
+	file, none := roster.Report{Routes: roster.Routes{Brings: 1}}, roster.Report{}
 	for name, tt := range map[string]struct {
-		reports  map[string]roster.Node
+		reports  map[string]roster.Report
 		members  []gossip.Member
 		mayApply bool
 		expected string // part of what ExpectedTable says of a and c
 	}{
 		"only this node":               {nil, []gossip.Member{b}, true, "a has not reported"},
-		"a has a file too":             {map[string]roster.Node{"a": file, "c": none}, []gossip.Member{a, b, c}, false, "a is about to apply"},
-		"a has none":                   {map[string]roster.Node{"a": none, "c": none}, []gossip.Member{a, b, c}, true, ""},
-		"a has not reported":           {map[string]roster.Node{"c": none}, []gossip.Member{a, b, c}, false, "a has not reported"},
-		"a has failed":                 {map[string]roster.Node{"a": file, "c": none}, []gossip.Member{member("a", api.MemberFailed), b, c}, true, "a has not reported"},
-		"c has a file, but comes last": {map[string]roster.Node{"a": none, "c": file}, []gossip.Member{a, b, c}, true, "c is about to apply"},
-		"a is not a gateway":           {map[string]roster.Node{"c": none}, []gossip.Member{{Name: "a", Status: api.MemberAlive}, b, c}, true, "a has not reported"},
+		"a has a file too":             {map[string]roster.Report{"a": file, "c": none}, []gossip.Member{a, b, c}, false, "a is about to apply"},
+		"a has none":                   {map[string]roster.Report{"a": none, "c": none}, []gossip.Member{a, b, c}, true, ""},
+		"a has not reported":           {map[string]roster.Report{"c": none}, []gossip.Member{a, b, c}, false, "a has not reported"},
+		"a has failed":                 {map[string]roster.Report{"a": file, "c": none}, []gossip.Member{member("a", api.MemberFailed), b, c}, true, "a has not reported"},
+		"c has a file, but comes last": {map[string]roster.Report{"a": none, "c": file}, []gossip.Member{a, b, c}, true, "c is about to apply"},
+		"a is not a gateway":           {map[string]roster.Report{"c": none}, []gossip.Member{{Name: "a", Status: api.MemberAlive}, b, c}, true, "a has not reported"},
 	} {
 		m := testMembers(t, tt.reports, tt.members...)
 		if got := m.mayApplyFile(); got != tt.mayApply {
@@ -91,7 +91,7 @@ func TestWhichNodeAppliesItsRouteFile(t *testing.T) {
 
 func TestOnlyALiveNodeIsFoundByName(t *testing.T) {
 	t.Parallel()
-	m := testMembers(t, map[string]roster.Node{"a": {Region: "eu"}, "c": {}}, member("a", api.MemberAlive), member("b", api.MemberAlive), member("c", api.MemberFailed))
+	m := testMembers(t, map[string]roster.Report{"a": {Region: "eu"}, "c": {}}, member("a", api.MemberAlive), member("b", api.MemberAlive), member("c", api.MemberFailed))
 	if a, err := m.LiveNode("a", "b"); err != nil || a.Report.Region != "eu" {
 		t.Errorf("a: %+v, %v", a, err)
 	}
@@ -105,8 +105,8 @@ func TestOnlyALiveNodeIsFoundByName(t *testing.T) {
 
 func TestOnlyLiveNodesHaveLinks(t *testing.T) {
 	t.Parallel()
-	report := roster.Node{Region: "us", Listen: roster.Listen{Mesh: "10.0.0.1:8443"}}
-	m := testMembers(t, map[string]roster.Node{"a": report, "c": report},
+	report := roster.Report{Region: "us", Listen: roster.Listen{Mesh: "10.0.0.1:8443"}}
+	m := testMembers(t, map[string]roster.Report{"a": report, "c": report},
 		gossip.Member{Name: "a", Status: api.MemberAlive, Addr: "10.0.0.1:7946"}, gossip.Member{Name: "c", Status: api.MemberFailed, Addr: "10.0.0.2:7946"})
 	if nodes := m.LinkedNodes(); !slices.Equal(nodes, []regions.LinkedNode{{Name: "a", Region: "us", Link: "10.0.0.1:8443"}}) {
 		t.Errorf("got %+v", nodes)
@@ -115,10 +115,10 @@ func TestOnlyLiveNodesHaveLinks(t *testing.T) {
 
 func TestServedTablesLeaveOutNodesThatLeft(t *testing.T) {
 	t.Parallel()
-	report := roster.Node{Routes: roster.Routes{Version: 7, Held: 1, HeldReason: "held back: route/r", File: "/routes.yaml"}}
-	stopped := roster.Node{Routes: roster.Routes{File: "/stopped.yaml"}}
-	gone := roster.Node{Routes: roster.Routes{File: "/gone.yaml"}}
-	m := testMembers(t, map[string]roster.Node{"a": report, "c": report, "d": stopped, "gone": gone},
+	report := roster.Report{Routes: roster.Routes{Version: 7, Held: 1, HeldReason: "held back: route/r", File: "/routes.yaml"}}
+	stopped := roster.Report{Routes: roster.Routes{File: "/stopped.yaml"}}
+	gone := roster.Report{Routes: roster.Routes{File: "/gone.yaml"}}
+	m := testMembers(t, map[string]roster.Report{"a": report, "c": report, "d": stopped, "gone": gone},
 		member("a", api.MemberAlive), member("b", api.MemberAlive), member("c", api.MemberFailed), member("d", api.MemberLeft), member("gone", api.MemberLeft))
 	tables := m.ServedTables()
 	if len(tables) != 2 || tables[0] != (drift.ServedTable{Name: "a", Alive: true, Version: 7, Unserved: 1, Problem: "held back: route/r"}) || tables[1].Alive {
@@ -157,7 +157,7 @@ func TestThreeNodesOfEachRegionMeasureThePeersOfALargeMesh(t *testing.T) {
 // The mesh still has the report of the node that had this name before its disk was emptied.
 func TestANodeDoesNotShareLimitsWithItsPredecessor(t *testing.T) {
 	self := gossip.Member{Name: "a", Node: true, Self: true, Status: api.MemberAlive}
-	m := testMembers(t, map[string]roster.Node{"a": {}}, self)
+	m := testMembers(t, map[string]roster.Report{"a": {}}, self)
 	if got := m.Snapshot().ForLimits(); len(got) != 0 {
 		t.Errorf("the limiter knows %+v before the node has made its own report", got)
 	}

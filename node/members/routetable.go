@@ -92,7 +92,7 @@ func (m *List) WatchedFileNames() (all []string) {
 
 // haveSetAside reports whether a node has set this version of the table aside, because it ended its process.
 func (m *List) haveSetAside(version string) bool {
-	return slices.ContainsFunc(m.Roster.Nodes(), func(n roster.Node) bool { return n.Routes.SetAside == version })
+	return slices.ContainsFunc(m.Roster.Nodes(), func(n roster.Report) bool { return n.Routes.SetAside == version })
 }
 
 // ServedTables returns which table each node serves, without the nodes that have left. The result is shared and must not

@@ -91,7 +91,7 @@ func servedByLive(all []Info) []roster.Served {
 }
 
 // ServedBy returns which table a node serves, according to its report.
-func ServedBy(n *roster.Node) roster.Served {
+func ServedBy(n *roster.Report) roster.Served {
 	return roster.Served{
 		ID:          n.ID,
 		Name:        n.Name,

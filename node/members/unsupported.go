@@ -70,12 +70,12 @@ func logNewUnsupported(all []Info, logged map[string]string, log zerolog.Logger)
 	return next
 }
 
-// Before returns the names of the members that report a roster.Node.LimitMessages below level. A failed member counts,
+// Before returns the names of the members that report a roster.Report.Capability below level. A failed member counts,
 // because it may return.
 func Before(level int, all []Info) (names []string) {
 	for _, info := range all {
 		isMember := info.Alive() || info.Member.Status == api.MemberFailed
-		if isMember && info.Report.ID != "" && info.Report.LimitMessages < level {
+		if isMember && info.Report.ID != "" && info.Report.Capability < level {
 			names = append(names, info.Member.Name)
 		}
 	}

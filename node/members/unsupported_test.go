@@ -14,11 +14,11 @@ import (
 const adviceFor040 = "old runs meshgw 0.4.0, which is too old for this mesh: upgrade it one release at a time to 0.5.0 or later, or stop it"
 
 // besideOldNode returns a mesh with a node of this release, a node of 0.5.0, a node without a report, and the node "old".
-func besideOldNode(t *testing.T, old roster.Node, status string) *List {
+func besideOldNode(t *testing.T, old roster.Report, status string) *List {
 	t.Helper()
-	reports := map[string]roster.Node{
-		"a":   {Build: "0.5.0", LimitMessages: roster.LimitInquiries},
-		"b":   {Build: "0.6.0", LimitMessages: roster.LimitResets},
+	reports := map[string]roster.Report{
+		"a":   {Build: "0.5.0", Capability: roster.LimitInquiries},
+		"b":   {Build: "0.6.0", Capability: roster.LimitResets},
 		"old": old,
 	}
 	return testMembers(t, reports, member("a", api.MemberAlive), member("b", api.MemberAlive), member("joining", api.MemberAlive), member("old", status))
@@ -26,13 +26,13 @@ func besideOldNode(t *testing.T, old roster.Node, status string) *List {
 
 func TestAnUnsupportedNodeIsLoggedOnceForEachVersion(t *testing.T) {
 	t.Parallel()
-	v030 := roster.Node{Build: "96a354a"}
-	v040 := roster.Node{Build: "0.4.0", LimitMessages: roster.LimitCalls}
-	v050 := roster.Node{Build: "0.5.0", LimitMessages: roster.LimitInquiries}
+	v030 := roster.Report{Build: "96a354a"}
+	v040 := roster.Report{Build: "0.4.0", Capability: roster.LimitCalls}
+	v050 := roster.Report{Build: "0.5.0", Capability: roster.LimitInquiries}
 	var logged map[string]string
 	for _, step := range []struct {
 		name   string
-		report roster.Node
+		report roster.Report
 		status string
 		want   string
 	}{

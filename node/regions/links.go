@@ -107,7 +107,7 @@ func (l *Links) test(ctx context.Context) map[string]doctor.ClosedRegion {
 
 // failoverRegions returns the other regions that have endpoints behind gateways.
 func (l *Links) failoverRegions() (regions []string) {
-	for _, service := range l.cfg.Table().Services() {
+	for _, service := range l.cfg.Table().CompiledUpstreams() {
 		if !service.Failover || service.Direct {
 			continue
 		}

@@ -63,7 +63,7 @@ func (k Known) OfListener(l *routetable.Listener) []Reference {
 
 // OfTable returns the references of all objects of a table.
 func (k Known) OfTable(t *routetable.Table) (all []Reference) {
-	for _, s := range t.Services() {
+	for _, s := range t.CompiledUpstreams() {
 		all = append(all, k.OfUpstream(s.Spec)...)
 	}
 	for _, l := range t.Listeners() {

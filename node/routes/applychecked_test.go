@@ -26,7 +26,7 @@ func documentOf(names ...string) []byte {
 // servedRoutes returns the names of the routes in service, sorted and separated by spaces.
 func servedRoutes(r *Routes) string {
 	var names []string
-	for _, rule := range r.Table().Rules() {
+	for _, rule := range r.Table().CompiledRoutes() {
 		names = append(names, rule.Name)
 	}
 	slices.Sort(names)

@@ -139,7 +139,7 @@ func (r *Routes) lacks(spec *routetable.Spec) (problems []api.Mistake) {
 			})
 		}
 	}
-	for _, rule := range table.Rules() {
+	for _, rule := range table.CompiledRoutes() {
 		for _, missing := range r.cfg.Unsupported(rule) {
 			problems = append(problems, api.Mistake{
 				Object: rule.Spec.ID().String(),
@@ -147,7 +147,7 @@ func (r *Routes) lacks(spec *routetable.Spec) (problems []api.Mistake) {
 			})
 		}
 	}
-	problems = append(problems, r.hooks.Lacks(table.Rules(), table.Services())...)
+	problems = append(problems, r.hooks.Lacks(table.CompiledRoutes(), table.CompiledUpstreams())...)
 	if len(spec.Listeners) > 0 {
 		problems = append(problems, r.hooks.LacksForListeners(spec.Listeners)...)
 	}

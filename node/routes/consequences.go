@@ -22,7 +22,7 @@ func (r *Routes) orphanedRoutes(p *replica.PreparedEdit) (warnings routetable.Pr
 	if len(deleted) == 0 || p.Table() == nil {
 		return nil
 	}
-	for _, rule := range p.Table().Rules() {
+	for _, rule := range p.Table().CompiledRoutes() {
 		for _, name := range rule.Spec.Listeners {
 			if routes, isDeleted := listedBy[name]; isDeleted {
 				listedBy[name] = append(routes, sourceObject{ID: rule.Spec.ID().String()})

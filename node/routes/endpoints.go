@@ -73,7 +73,7 @@ func usersOutside(spec *routetable.Spec, p *replica.PreparedEdit) map[string][]s
 	}
 	program, isProgram := replica.ProgramOf(p.Author())
 	users := map[string][]string{}
-	for _, rule := range p.Table().Rules() {
+	for _, rule := range p.Table().CompiledRoutes() {
 		if isOwn[rule.Name] || (isProgram && rule.Program() == program) {
 			continue
 		}
@@ -104,7 +104,7 @@ func (r *Routes) adminEndpoints(spec *routetable.Spec, next *routetable.Table) (
 		return nil // the port is not open yet
 	}
 	for i := range spec.Upstreams {
-		service := next.Service(spec.Upstreams[i].Name)
+		service := next.CompiledUpstream(spec.Upstreams[i].Name)
 		if service == nil {
 			continue
 		}

@@ -9,7 +9,7 @@ import (
 
 // explainTenant adds what the route of e does with the requests of a tenant.
 func (r *Routes) explainTenant(e *api.Explanation, table *routetable.Table, name string) {
-	rule := table.Rule(e.Route)
+	rule := table.CompiledRoute(e.Route)
 	t := r.findTenant(table, rule, name)
 	e.Upstream = ""
 	if t == nil {
@@ -35,7 +35,11 @@ func (r *Routes) explainTenant(e *api.Explanation, table *routetable.Table, name
 }
 
 // findTenant returns the tenant that a rule of table knows by a name, or nil. rule may be nil.
-func (r *Routes) findTenant(table *routetable.Table, rule *routetable.Rule, name string) *routetable.TenantRule {
+func (r *Routes) findTenant(
+	table *routetable.Table,
+	rule *routetable.CompiledRoute,
+	name string,
+) *routetable.CompiledTenant {
 	t := table.TenantsOf(rule).ByName(name)
 	if t == nil {
 		if stored, ok := r.cfg.StoredTenants.(placedTenants); ok {

@@ -19,7 +19,7 @@ import (
 
 // testConfig is the configuration of a node that is alone.
 func testConfig(file string) Config {
-	return Config{Node: "a", File: file, Alone: true, Now: time.Now, Unsupported: func(*routetable.Rule) []string { return nil }}
+	return Config{Node: "a", File: file, Alone: true, Now: time.Now, Unsupported: func(*routetable.CompiledRoute) []string { return nil }}
 }
 
 // fileNode is the routes of a node that is alone and has a route file.
@@ -55,7 +55,9 @@ func (n *fileNode) startWith(cfg Config) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	n.hooks.MissingFor = func() func(*routetable.Rule) []string { return func(*routetable.Rule) []string { return nil } }
+	n.hooks.MissingFor = func() func(*routetable.CompiledRoute) []string {
+		return func(*routetable.CompiledRoute) []string { return nil }
+	}
 }
 
 // bodies is what each route answers.

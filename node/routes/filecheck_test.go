@@ -67,7 +67,7 @@ func TestANodeThatStartsAloneKeepsWhatItCanServe(t *testing.T) {
 	n := newFileNode(t, "r=one")
 	cfg := testConfig(filepath.Join(n.dir, "routes.yaml"))
 	missing := "absent.pem: no such file"
-	cfg.Lacks = func(rules []*routetable.Rule, _ []*routetable.Service) (all []api.Mistake) {
+	cfg.Lacks = func(rules []*routetable.CompiledRoute, _ []*routetable.CompiledUpstream) (all []api.Mistake) {
 		for _, r := range rules {
 			all = append(all, api.Mistake{Object: "route/" + r.Name, Detail: missing})
 		}

@@ -35,7 +35,9 @@ func openIn(t *testing.T, text string, hooks Hooks) *Routes {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hooks.MissingFor = func() func(*routetable.Rule) []string { return func(*routetable.Rule) []string { return nil } }
+	hooks.MissingFor = func() func(*routetable.CompiledRoute) []string {
+		return func(*routetable.CompiledRoute) []string { return nil }
+	}
 	hooks.UnknownListeners = func([]routetable.Route) routetable.Problems { return nil }
 	hooks.Edited, hooks.Served, hooks.ReportChanged = func() {}, func() {}, func() {}
 	hooks.Synced, hooks.WatchedFiles = func() bool { return true }, func() map[string]string { return nil }

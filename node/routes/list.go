@@ -13,7 +13,7 @@ import (
 // ListRoutes implements admin.RouteLister.
 func (r *Routes) ListRoutes() []api.RouteSummary {
 	all := []api.RouteSummary{}
-	for _, rule := range r.store.Table().Rules() {
+	for _, rule := range r.store.Table().CompiledRoutes() {
 		route := rule.Spec
 		s := api.RouteSummary{
 			Name:       route.Name,
@@ -48,7 +48,7 @@ func (r *Routes) ListRoutes() []api.RouteSummary {
 }
 
 // connectionText describes the connections that a TCP route gets.
-func connectionText(rule *routetable.Rule) string {
+func connectionText(rule *routetable.CompiledRoute) string {
 	text := "TCP"
 	if rule.Passthrough {
 		text = "TLS passthrough"
@@ -98,14 +98,14 @@ func shortPathText(p routetable.Paths) string {
 	return cmp.Or(p.Path, strings.TrimSuffix(p.PathPrefix, "/")+"/*")
 }
 
-func actionText(rule *routetable.Rule) string {
+func actionText(rule *routetable.CompiledRoute) string {
 	if files := rule.Spec.Files; files != nil && files.PassMissing {
 		return "files, then " + lastActionText(rule)
 	}
 	return lastActionText(rule)
 }
 
-func lastActionText(rule *routetable.Rule) string {
+func lastActionText(rule *routetable.CompiledRoute) string {
 	var parts []string
 	if len(rule.Spec.CellUpstreams) > 0 {
 		parts = append(parts, "by cell")
@@ -120,7 +120,7 @@ func lastActionText(rule *routetable.Rule) string {
 }
 
 // commonActionText describes the action for the tenants that have no upstream of their own. It may be empty.
-func commonActionText(rule *routetable.Rule) string {
+func commonActionText(rule *routetable.CompiledRoute) string {
 	switch route := rule.Spec; {
 	case route.Upstream != "":
 		return "upstream " + route.Upstream

@@ -20,7 +20,7 @@ func (h *Hooks) restriction() *replica.Restriction {
 // The file may be secret:NAME.
 func (r *Routes) GuardedBy(file, program string) (id routetable.ID, found bool) {
 	table := r.store.Table()
-	for _, rule := range table.Rules() {
+	for _, rule := range table.CompiledRoutes() {
 		for _, a := range rule.Auth {
 			hasUsers := a.Basic != nil && a.Basic.File == file
 			hasKeys := a.JWT != nil && (a.JWT.JWKS == file || a.JWT.Secret == file)

@@ -80,7 +80,7 @@ type quotaEdit struct {
 	stored   StoredTenants // may be nil
 	warnings routetable.Problems
 
-	added, deleted []*routetable.LimitRule
+	added, deleted []*routetable.CompiledLimit
 	// These are by the name of a limit.
 	unlisted               map[string]bool   // a route no longer lists the limit
 	deletedRoute, newRoute map[string]string // a route that lists the limit
@@ -95,7 +95,7 @@ func (e *quotaEdit) warn(kind, name, format string, args ...any) {
 }
 
 // limitOf returns the limit in the content of an object, or nil if there is no content.
-func limitOf(content []byte) *routetable.LimitRule {
+func limitOf(content []byte) *routetable.CompiledLimit {
 	var l routetable.Limit
 	if json.Unmarshal(content, &l) != nil {
 		return nil
@@ -103,11 +103,11 @@ func limitOf(content []byte) *routetable.LimitRule {
 	return l.Compiled()
 }
 
-func hasLongQuota(l *routetable.LimitRule) bool {
-	return l.IsLongQuota() || slices.ContainsFunc(l.OwnRates(), (*routetable.LimitRule).IsLongQuota)
+func hasLongQuota(l *routetable.CompiledLimit) bool {
+	return l.IsLongQuota() || slices.ContainsFunc(l.OwnRates(), (*routetable.CompiledLimit).IsLongQuota)
 }
 
-func (e *quotaEdit) changeLimit(before, after *routetable.LimitRule) {
+func (e *quotaEdit) changeLimit(before, after *routetable.CompiledLimit) {
 	switch {
 	case before == nil && after == nil:
 	case before == nil:
@@ -127,8 +127,8 @@ func (e *quotaEdit) changeLimit(before, after *routetable.LimitRule) {
 }
 
 // changeRates compares the rates of a limit for each plan and tenant that has or had a rate of its own.
-func (e *quotaEdit) changeRates(before, after *routetable.LimitRule) {
-	compare := func(t *routetable.TenantRule, whom string) {
+func (e *quotaEdit) changeRates(before, after *routetable.CompiledLimit) {
+	compare := func(t *routetable.CompiledTenant, whom string) {
 		if reason := restartReason(before.For(t), after.For(t)); reason != "" {
 			e.warn(routetable.KindLimit, after.Name,
 				"the counts of limit %s start again%s, because %s", after.Name, whom, reason)
@@ -137,7 +137,7 @@ func (e *quotaEdit) changeRates(before, after *routetable.LimitRule) {
 	compare(nil, "")
 	for _, plan := range namesIn(before.PlanRates, after.PlanRates) {
 		if e.hasTenants(plan) {
-			compare(&routetable.TenantRule{Plan: plan}, " for the plan "+plan)
+			compare(&routetable.CompiledTenant{Plan: plan}, " for the plan "+plan)
 		}
 	}
 	for _, name := range namesIn(before.TenantRates, after.TenantRates) {
@@ -147,7 +147,7 @@ func (e *quotaEdit) changeRates(before, after *routetable.LimitRule) {
 	}
 }
 
-func namesIn(a, b map[string]*routetable.LimitRule) []string {
+func namesIn(a, b map[string]*routetable.CompiledLimit) []string {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
 	slices.Sort(names)
 	return slices.Compact(names)
@@ -157,11 +157,11 @@ func (e *quotaEdit) hasTenants(plan string) bool {
 	if e.stored != nil && e.stored.CountPlan(plan) > 0 {
 		return true
 	}
-	return slices.ContainsFunc(e.next.Tenants(), func(t *routetable.TenantRule) bool { return t.Plan == plan })
+	return slices.ContainsFunc(e.next.Tenants(), func(t *routetable.CompiledTenant) bool { return t.Plan == plan })
 }
 
 // restartReason explains why a long quota's counts do not carry over to another rate. It is empty if they do.
-func restartReason(before, after *routetable.LimitRule) string {
+func restartReason(before, after *routetable.CompiledLimit) string {
 	switch {
 	case !before.IsLongQuota() || !after.IsLongQuota():
 		return ""
@@ -183,7 +183,7 @@ func (e *quotaEdit) changeTenant(before, after *routetable.Tenant) {
 	if before.Plan == after.Plan {
 		return
 	}
-	former := &routetable.TenantRule{Name: before.Name, Plan: before.Plan}
+	former := &routetable.CompiledTenant{Name: before.Name, Plan: before.Plan}
 	for _, l := range e.next.Limits() {
 		if reason := restartReason(l.For(former), l.For(e.next.Tenant(after.Name))); reason != "" {
 			e.warn(routetable.KindTenant, after.Name,
@@ -192,7 +192,7 @@ func (e *quotaEdit) changeTenant(before, after *routetable.Tenant) {
 	}
 }
 
-func ownLimitOf(t *routetable.Tenant) *routetable.LimitRule {
+func ownLimitOf(t *routetable.Tenant) *routetable.CompiledLimit {
 	var l routetable.Limit
 	if t.Limits != nil {
 		l.Rate = t.Limits.Rate
@@ -237,9 +237,12 @@ func (e *quotaEdit) findRenamedLimits() {
 			replaced = append(replaced, l)
 		}
 	}
-	replaced = slices.DeleteFunc(replaced, func(l *routetable.LimitRule) bool { return !hasLongQuota(l) })
+	replaced = slices.DeleteFunc(replaced, func(l *routetable.CompiledLimit) bool { return !hasLongQuota(l) })
 	for _, l := range e.added {
-		i := slices.IndexFunc(replaced, func(old *routetable.LimitRule) bool { return slices.Equal(old.Key, l.Key) })
+		i := slices.IndexFunc(
+			replaced,
+			func(old *routetable.CompiledLimit) bool { return slices.Equal(old.Key, l.Key) },
+		)
 		if i >= 0 && hasLongQuota(l) {
 			e.warn(routetable.KindLimit, l.Name,
 				"the counts start again under limit %s, because those of limit %s stay with that name",

@@ -60,9 +60,9 @@ type Config struct {
 	Upstream    []string // URLs of a service that gets all requests, instead of a route file
 	Alone       bool     // there is no mesh to ask for its table
 	Now         func() time.Time
-	Unsupported func(*routetable.Rule) []string // settings of a rule that the data plane does not support
+	Unsupported func(*routetable.CompiledRoute) []string // settings of a rule that the data plane does not support
 	// Lacks takes the place of Hooks.Lacks until Start. If it is nil, the node lacks nothing.
-	Lacks func([]*routetable.Rule, []*routetable.Service) []api.Mistake
+	Lacks func([]*routetable.CompiledRoute, []*routetable.CompiledUpstream) []api.Mistake
 	// Secret returns the mesh's secret, from which the names of hidden values are derived. If it is nil, a random
 	// secret is used.
 	Secret func() *quota.Secret
@@ -73,9 +73,9 @@ type Config struct {
 // Hooks connect Routes with the other parts of a node.
 type Hooks struct {
 	// MissingFor returns a function that lists what a rule needs and cannot have now.
-	MissingFor func() func(*routetable.Rule) []string
+	MissingFor func() func(*routetable.CompiledRoute) []string
 	// MissingListener returns a function that fails for a rule whose listeners no node has. It may be nil.
-	MissingListener func() func(*routetable.Rule) error
+	MissingListener func() func(*routetable.CompiledRoute) error
 	// UnknownListeners warns about listeners that no node has.
 	UnknownListeners func([]routetable.Route) routetable.Problems
 	// UnknownRegions warns about regions that no node belongs to. It may be nil.
@@ -96,7 +96,7 @@ type Hooks struct {
 	// WatchedElsewhere reports whether another node watches a route file, or may do so.
 	WatchedElsewhere func(file string) bool
 	// Lacks returns what this node lacks for objects that it does not serve yet.
-	Lacks func([]*routetable.Rule, []*routetable.Service) []api.Mistake
+	Lacks func([]*routetable.CompiledRoute, []*routetable.CompiledUpstream) []api.Mistake
 
 	// LacksForListeners returns why this node could not open listeners.
 	LacksForListeners func([]routetable.Listener) []api.Mistake
@@ -173,11 +173,11 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 		LacksForListeners: func([]routetable.Listener) []api.Mistake { return nil }, // the node tries again to open what it cannot
 	}
 	if cfg.Lacks == nil {
-		r.hooks.Lacks = func([]*routetable.Rule, []*routetable.Service) []api.Mistake { return nil }
+		r.hooks.Lacks = func([]*routetable.CompiledRoute, []*routetable.CompiledUpstream) []api.Mistake { return nil }
 	}
 	r.probation = openProbation(dir, cfg.Now())
 	r.store.SetYield(sched.Yield)
-	r.store.SetGate(r.probation)
+	r.store.SetGuard(r.probation)
 	if err := r.restore(); err != nil {
 		return nil, fmt.Errorf("read table: %w", err)
 	}
@@ -262,7 +262,7 @@ func (r *Routes) serve() {
 		Uint64("routes_version", table.Version()).
 		Str("by", table.Stamp().Node).
 		Str("digest", table.Digest()).
-		Int("routes", len(table.Rules())).
+		Int("routes", len(table.CompiledRoutes())).
 		Msg("version applied")
 }
 

@@ -60,14 +60,14 @@ func refuseHidden(file *routefile.File) error {
 
 // warnExposed warns once of each password file and private key of a table that other users can read.
 func (r *Routes) warnExposed(table *routetable.Table) {
-	for _, rule := range table.Rules() {
+	for _, rule := range table.CompiledRoutes() {
 		for _, a := range rule.Auth {
 			if a.Basic != nil {
 				r.warnIfExposed("password file", a.Basic.File)
 			}
 		}
 	}
-	for _, service := range table.Services() {
+	for _, service := range table.CompiledUpstreams() {
 		r.warnIfExposed("key", service.TLS.Key)
 	}
 }

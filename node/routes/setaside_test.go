@@ -75,7 +75,7 @@ func (n *mortalNode) apply(routes ...string) string {
 func (n *mortalNode) serves(want string) {
 	n.t.Helper()
 	var got []string
-	for _, r := range n.Table().Rules() {
+	for _, r := range n.Table().CompiledRoutes() {
 		got = append(got, r.Name+"="+string(r.Respond.Body))
 	}
 	if text := strings.Join(got, " "); text != want {

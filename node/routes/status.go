@@ -51,7 +51,7 @@ func (r *Routes) unservedOf(table *routetable.Table) []replica.Unserved {
 		// Such a setting comes from a newer release, and does not change what clients get.
 		return routetable.ParseID(u.Object).Kind == routetable.KindSetting
 	})
-	for rule := range sched.InSteps(table.Rules()) {
+	for rule := range sched.InSteps(table.CompiledRoutes()) {
 		if missing := r.cfg.Unsupported(rule); len(missing) > 0 {
 			all = append(all, replica.Unserved{
 				Object: "route/" + rule.Name,
@@ -131,11 +131,11 @@ func (r *Routes) Pending() []api.Pending {
 		all = append(all, apiPending(h.Object, h.Reason))
 	}
 	missing := r.hooks.MissingFor()
-	lacksListener := func(*routetable.Rule) error { return nil }
+	lacksListener := func(*routetable.CompiledRoute) error { return nil }
 	if r.hooks.MissingListener != nil {
 		lacksListener = r.hooks.MissingListener()
 	}
-	for rule := range sched.InSteps(r.Table().Rules()) {
+	for rule := range sched.InSteps(r.Table().CompiledRoutes()) {
 		for _, reason := range missing(rule) {
 			all = append(all, api.Pending{Kind: "route", Name: rule.Name, Reason: reason, Code: api.PendingLacksInput})
 		}

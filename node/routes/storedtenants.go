@@ -24,7 +24,7 @@ type StoredTenants interface {
 // placedTenants is an optional interface of StoredTenants.
 type placedTenants interface {
 	// Find returns the stored tenant with a name, or nil.
-	Find(name string) *routetable.TenantRule
+	Find(name string) *routetable.CompiledTenant
 	// Unserved describes up to limit cases in which a route must respond with 503 to tenants that it admits.
 	Unserved(table *routetable.Table, limit int) []string
 }

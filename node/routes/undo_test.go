@@ -19,7 +19,7 @@ func TestAnUndoTakesBackOneVersionAndKeepsTheOthers(t *testing.T) {
 	}
 	bodies := func() string {
 		var all []string
-		for _, rule := range r.Table().Rules() {
+		for _, rule := range r.Table().CompiledRoutes() {
 			all = append(all, rule.Name+"="+string(rule.Respond.Body))
 		}
 		return strings.Join(all, " ")

@@ -36,7 +36,7 @@ type need struct {
 	path, key string // as in the route file; key is empty for all other content
 
 	// upstream is the upstream that sends the secret, if content is upstreamCredential.
-	upstream *routetable.Service
+	upstream *routetable.CompiledUpstream
 }
 
 // use is the field of an object that has a need.
@@ -107,14 +107,14 @@ func usesIn(t *routetable.Table) map[string][]use {
 			add(l.ID(), need{content: authorities, path: ca})
 		}
 	}
-	for _, s := range t.Services() {
+	for _, s := range t.CompiledUpstreams() {
 		add(s.Spec.ID(), need{content: certificateAndKey, path: s.TLS.Cert, key: s.TLS.Key})
 		add(s.Spec.ID(), need{content: authorities, path: s.TLS.CA})
 		if c := s.Spec.Credentials; c != nil {
 			add(s.Spec.ID(), need{content: upstreamCredential, path: c.Secret, upstream: s})
 		}
 	}
-	for _, rule := range t.Rules() {
+	for _, rule := range t.CompiledRoutes() {
 		for _, a := range rule.Auth {
 			if a.Basic != nil {
 				add(rule.Spec.ID(), need{content: passwords, path: a.Basic.File})

@@ -169,11 +169,11 @@ routes: [{name: api, auth: {api_key: {}}, plans: free, cell_upstreams: {` + stri
 		}
 		r.load(batch)
 	}
-	rule := r.table.Rule("api")
+	rule := r.table.CompiledRoute("api")
 	sum := sha256.Sum256([]byte(keyOf(size-1, 0)))
 	allocations := testing.AllocsPerRun(100, func() {
 		tenant := r.ForRequests().ByAPIKey(sum)
-		if i, ok := rule.TargetIndexFor(tenant.TenantRule); !ok || !rule.Targets[i].Upstream.ServesRegions(tenant.Regions) {
+		if i, ok := rule.TargetIndexFor(tenant.CompiledTenant); !ok || !rule.Targets[i].Upstream.ServesRegions(tenant.Regions) {
 			t.Error("the tenant has no upstream")
 		}
 	})

@@ -269,7 +269,7 @@ func (x *index) count(t *live.Tenant, change int) {
 		return
 	}
 	x.tenants += change
-	x.groups.Add(placement.GroupOf(t.TenantRule), change)
+	x.groups.Add(placement.GroupOf(t.CompiledTenant), change)
 	x.plans[t.Plan] += change
 	if x.plans[t.Plan] == 0 {
 		delete(x.plans, t.Plan)
@@ -343,5 +343,5 @@ func (s settings) tenant(name string, ids []uint64) *live.Tenant {
 	rule.BillingDay = s.billingDay
 	rule.Cell = s.cell.value
 	rule.Regions = routetable.NewRegionSet(splitRegions(s.regions.value))
-	return &live.Tenant{TenantRule: &rule}
+	return &live.Tenant{CompiledTenant: &rule}
 }

@@ -47,13 +47,13 @@ func (s *Store) Tenant(name string) (api.Tenant, error) {
 }
 
 // RulesAfter returns up to limit tenants whose names come after a name, in order and as requests see them.
-func (s *Store) RulesAfter(name string, limit int) ([]*routetable.TenantRule, error) {
+func (s *Store) RulesAfter(name string, limit int) ([]*routetable.CompiledTenant, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	names := s.index.namesAfter(name)
-	rules := make([]*routetable.TenantRule, min(limit, len(names)))
+	rules := make([]*routetable.CompiledTenant, min(limit, len(names)))
 	for i := range rules {
-		rules[i] = s.index.find(names[i]).tenant.TenantRule
+		rules[i] = s.index.find(names[i]).tenant.CompiledTenant
 	}
 	return rules, nil
 }

@@ -46,7 +46,7 @@ func (d *draft) warnOfNewPlan(name, plan string) {
 		return
 	}
 	for _, l := range d.tables[0].Limits() {
-		before := l.For(a.tenant.TenantRule)
+		before := l.For(a.tenant.CompiledTenant)
 		if before.IsLongQuota() && before != cmp.Or(l.PlanRates[plan], l) {
 			d.warn("limit %s counts the plan %s separately, so what was used under the plan %s no longer counts",
 				l.Name, plan, a.tenant.Plan)

@@ -8,7 +8,7 @@ import (
 )
 
 // tenantInTables returns the tenant with a name in one of the tables, or nil.
-func tenantInTables(tables []*routetable.Table, name string) *routetable.TenantRule {
+func tenantInTables(tables []*routetable.Table, name string) *routetable.CompiledTenant {
 	for _, table := range tables {
 		if t := table.Tenant(name); t != nil {
 			return t
@@ -18,7 +18,7 @@ func tenantInTables(tables []*routetable.Table, name string) *routetable.TenantR
 }
 
 // keyOwnerInTables returns the tenant that has a key in one of the tables, or nil.
-func keyOwnerInTables(tables []*routetable.Table, sum hash) *routetable.TenantRule {
+func keyOwnerInTables(tables []*routetable.Table, sum hash) *routetable.CompiledTenant {
 	for _, table := range tables {
 		if t := table.TenantByAPIKey(sum); t != nil {
 			return t
@@ -44,7 +44,7 @@ func (d *draft) warnOfClash(name string) {
 }
 
 // warnOfLosses warns of what a tenant of the route table will lose once only its stored copy is left.
-func (d *draft) warnOfLosses(t *routetable.TenantRule, plan string) {
+func (d *draft) warnOfLosses(t *routetable.CompiledTenant, plan string) {
 	if t.Spec.Limits != nil {
 		d.warn("tenant %s has limits of its own, which a stored tenant cannot have: put its rate into plan_rates",
 			t.Name)
@@ -60,7 +60,7 @@ func (d *draft) warnOfLosses(t *routetable.TenantRule, plan string) {
 				"save their usage first", l.Name)
 		}
 	}
-	for _, r := range table.Rules() {
+	for _, r := range table.CompiledRoutes() {
 		isLost := plan != "" && !slices.Contains(r.Plans, plan) && r.AdmitsTenant(t)
 		if isLost && slices.ContainsFunc(r.Auth, func(a routetable.Auth) bool { return a.APIKey != nil }) {
 			d.warn("route %s does not list the plan %s, so it will reject the stored tenant %s", r.Name, plan, t.Name)

@@ -124,11 +124,11 @@ func (s *Store) IsCostlyToRepair() bool {
 func (s *Store) ForRequests() live.StoredTenants { return s.index }
 
 // Find returns the tenant with a name as requests see it, or nil.
-func (s *Store) Find(name string) *routetable.TenantRule {
+func (s *Store) Find(name string) *routetable.CompiledTenant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a := s.index.find(name); a != nil {
-		return a.tenant.TenantRule
+		return a.tenant.CompiledTenant
 	}
 	return nil
 }

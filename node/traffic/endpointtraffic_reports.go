@@ -78,7 +78,11 @@ func (r *EndpointReports) Serve(request []byte) ([]byte, error) {
 }
 
 // EndpointTraffic returns the traffic of the endpoints of the given upstreams, or of all upstreams if none is given.
-func (r *EndpointReports) EndpointTraffic(ctx context.Context, mesh bool, upstreams []string) (api.EndpointTraffic, error) {
+func (r *EndpointReports) EndpointTraffic(
+	ctx context.Context,
+	mesh bool,
+	upstreams []string,
+) (api.EndpointTraffic, error) {
 	if !mesh {
 		return sum([]endpointtrafficNodeCounts{r.counter.counts(query{upstreams, maxCounts})}, []api.Unanswered{}), nil
 	}

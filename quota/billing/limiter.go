@@ -68,7 +68,7 @@ func IsCounted(l *quota.Limit) bool { return l.Monthly && !l.Local }
 
 // Add counts the final amount of a request, if its limit is a monthly quota of the whole mesh. The node that the client
 // has reached calls it once for each limit.
-func Add(limiter Limiter, ask *quota.Ask, amount int64) {
+func Add(limiter Limiter, ask *quota.Cost, amount int64) {
 	if !IsCounted(ask.Limit) || amount == 0 {
 		return
 	}
@@ -82,7 +82,7 @@ func Add(limiter Limiter, ask *quota.Ask, amount int64) {
 //
 // That is zero, except during an upgrade. The opening balance is then taken from the limiter's records, which include
 // open requests. It would count them a second time if the ledger did not have them yet.
-func Advance(limiter Limiter, ask *quota.Ask, estimate int64) int64 {
+func Advance(limiter Limiter, ask *quota.Cost, estimate int64) int64 {
 	if !IsCounted(ask.Limit) {
 		return 0
 	}

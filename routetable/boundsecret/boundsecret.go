@@ -65,7 +65,7 @@ func Bind(file []byte, origins []string, allowCustomTLS bool, headers ...string)
 // It skips SRV names and endpoint sets, so call it again for each address that these resolve to.
 func Load(
 	secrets files.Secrets,
-	upstream *routetable.Service,
+	upstream *routetable.CompiledUpstream,
 	endpoints ...routetable.Address,
 ) (credential string, err error) {
 	path := upstream.Spec.Credentials.Secret

@@ -53,7 +53,7 @@ func load(t *testing.T, s *secret, url string, tls *routetable.UpstreamTLS) (str
 	if err := problems.Err(); err != nil {
 		t.Fatal(err)
 	}
-	u := table.Service("u")
+	u := table.CompiledUpstream("u")
 	return boundsecret.Load(s.find, u, u.Endpoints...)
 }
 

@@ -12,5 +12,6 @@ func UnknownClient() netip.Addr { return netip.IPv6Unspecified() }
 
 // IsIn reports whether a client is in one of the networks. An unknown client is in none, not even in ::/0.
 func IsClientIn(networks []netip.Prefix, client netip.Addr) bool {
-	return client != UnknownClient() && slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(client) })
+	return client != UnknownClient() &&
+		slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(client) })
 }

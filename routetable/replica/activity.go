@@ -8,17 +8,17 @@ import (
 	"github.com/meshgw/meshgw/internal/state/protofields"
 )
 
-// Program is a program that owns objects of the table.
-type Program struct {
+// Source is a program that owns objects of the table.
+type Source struct {
 	Name      string
 	Objects   int
 	WrittenAt time.Time // when it last changed the table; zero if that is unknown
 }
 
 // Programs returns the programs that own objects, sorted by name. The result must not be modified.
-func (s *Store) Programs() []Program { return s.currentState().programs() }
+func (s *Store) Programs() []Source { return s.currentState().programs() }
 
-func (s *state) findPrograms() (all []Program) {
+func (s *state) findPrograms() (all []Source) {
 	objects := map[string]int{}
 	last := map[string]time.Time{}
 	wrote := func(source string, at time.Time) {
@@ -40,7 +40,7 @@ func (s *state) findPrograms() (all []Program) {
 	}
 	for _, source := range slices.Sorted(maps.Keys(objects)) {
 		name, _ := ProgramOf(source)
-		all = append(all, Program{Name: name, Objects: objects[source], WrittenAt: last[source]})
+		all = append(all, Source{Name: name, Objects: objects[source], WrittenAt: last[source]})
 	}
 	return all
 }

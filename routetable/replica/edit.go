@@ -45,7 +45,7 @@ type PreparedEdit struct {
 	base      *state
 	next      *state
 	changeset *changeset        // nil if the edit changes nothing
-	table     *routetable.Table // nil if it is not to be served yet: see Gate
+	table     *routetable.Table // nil if it is not to be served yet: see Guard
 	warnings  routetable.Problems
 }
 

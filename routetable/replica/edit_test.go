@@ -37,8 +37,8 @@ func TestAnEditLeavesTheRulesOfOtherRoutesAsTheyAre(t *testing.T) {
 	before := s.Table()
 	apply(t, s, replica.Edit{Spec: spec("a-new-one", "route-00007"), Delete: []string{"route/route-00500"}})
 	kept := 0
-	for _, r := range s.Table().Rules() {
-		if before.Rule(r.Name) == r {
+	for _, r := range s.Table().CompiledRoutes() {
+		if before.CompiledRoute(r.Name) == r {
 			kept++
 		}
 	}

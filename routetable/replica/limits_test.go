@@ -116,7 +116,7 @@ func TestReadersSeeWholeTablesWhileTheyChange(t *testing.T) {
 	go func() {
 		defer close(done)
 		for range 500 {
-			if r := b.Table().Rules(); string(r[0].Respond.Body) != string(r[1].Respond.Body) {
+			if r := b.Table().CompiledRoutes(); string(r[0].Respond.Body) != string(r[1].Respond.Body) {
 				t.Error("half a changeset is visible")
 				return
 			}

@@ -20,7 +20,7 @@ func TestAnUnsoundObjectLeavesThoseAfterItAlone(t *testing.T) {
 		data = append(data, forge(3, 0, "worse", bad)...)
 		data = append(data, forge(4, 0, "last", `{"name":"last","hosts":["a.io"],"respond":{"status":204}}`)...)
 		if bad == unsound[1] { // not JSON, so the whole message is rejected
-			if err := s.Merge(data); err == nil || len(s.Table().Rules()) > 0 {
+			if err := s.Merge(data); err == nil || len(s.Table().CompiledRoutes()) > 0 {
 				t.Errorf("%s: merged, %v", bad, ruleNames(s))
 			}
 			continue
@@ -29,7 +29,7 @@ func TestAnUnsoundObjectLeavesThoseAfterItAlone(t *testing.T) {
 			t.Fatalf("%s: %v", bad, err)
 		}
 		got := fmt.Sprint(ruleNames(s), len(s.Unserved()))
-		for _, r := range s.Table().Rules() {
+		for _, r := range s.Table().CompiledRoutes() {
 			got += fmt.Sprint(" ", r.Spec.Hosts, r.Respond.Status)
 		}
 		want := "[good last] 2 [] 200 [a.io] 204"

@@ -23,7 +23,7 @@ func TestASpecWithOwnersRestoresThem(t *testing.T) {
 		apply(t, restored, earlier)
 		apply(t, restored, replica.Edit{Spec: backup})
 		want := []routetable.Owner{{Source: "shop", Objects: []string{"route/theirs"}}}
-		if got := restored.SpecWithOwners().Owners; !reflect.DeepEqual(got, want) || restored.Table().Rule("theirs").Program() != "shop" {
+		if got := restored.SpecWithOwners().Owners; !reflect.DeepEqual(got, want) || restored.Table().CompiledRoute("theirs").Program() != "shop" {
 			t.Errorf("after %s: got the owners %v, want %v", name, got, want)
 		}
 	}
@@ -60,8 +60,8 @@ func TestAProgramAdoptsOnlyEqualObjectsWithoutASource(t *testing.T) {
 		p, err := s.Prepare(replica.Edit{Spec: body("x", c.text), Source: replica.SourceOfProgram("shop"), Restricted: c.restricted})
 		if (err == nil) != c.isAdopted {
 			t.Errorf("%s: got %v", name, err)
-		} else if err == nil && (p.Table().Rule("x").Program() != "shop" || len(p.Warnings()) != 1) {
-			t.Errorf("%s: the owner is %q, with the warnings %v", name, p.Table().Rule("x").Program(), p.Warnings())
+		} else if err == nil && (p.Table().CompiledRoute("x").Program() != "shop" || len(p.Warnings()) != 1) {
+			t.Errorf("%s: the owner is %q, with the warnings %v", name, p.Table().CompiledRoute("x").Program(), p.Warnings())
 		}
 	}
 }
@@ -74,7 +74,7 @@ func TestAnUndoTakesAnAdoptionBack(t *testing.T) {
 	pull(t, peer, s)
 	commit(t, s)(s.Undo(adoption.Stamp(), replica.Edit{}))
 	pull(t, peer, s)
-	if owner := peer.Table().Rule("x").Program(); owner != "" {
+	if owner := peer.Table().CompiledRoute("x").Program(); owner != "" {
 		t.Errorf("the route still belongs to %s", owner)
 	}
 }

@@ -198,7 +198,7 @@ func TestTheLastWriteOfAProgramOutlastsTheHistory(t *testing.T) {
 		apply(t, s, replica.Edit{Spec: body("x", fmt.Sprint(i)), Source: busy, Author: busy, At: time.UnixMilli(7000)})
 	}
 	pull(t, other, s)
-	want := []replica.Program{{Name: "busy", Objects: 1, WrittenAt: time.UnixMilli(7000).UTC()}, {Name: "nomad", Objects: 1, WrittenAt: e.At.UTC()}}
+	want := []replica.Source{{Name: "busy", Objects: 1, WrittenAt: time.UnixMilli(7000).UTC()}, {Name: "nomad", Objects: 1, WrittenAt: e.At.UTC()}}
 	if got := other.Programs(); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

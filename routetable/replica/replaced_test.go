@@ -66,7 +66,7 @@ func TestASnapshotWithARepeatedObjectOpens(t *testing.T) {
 	if err := restored.Restore(sample); err != nil {
 		t.Fatal(err)
 	}
-	if len(restored.Table().Rules()) != 1 || !bytes.Equal(restored.Digest(), afterReplacement(t).Digest()) {
-		t.Errorf("got %d routes, or another digest", len(restored.Table().Rules()))
+	if len(restored.Table().CompiledRoutes()) != 1 || !bytes.Equal(restored.Digest(), afterReplacement(t).Digest()) {
+		t.Errorf("got %d routes, or another digest", len(restored.Table().CompiledRoutes()))
 	}
 }

@@ -32,7 +32,7 @@ type derived struct {
 	contentDigest string // Table.Digest
 
 	conflicts func() []Conflict // computed on first use
-	programs  func() []Program  // computed on first use
+	programs  func() []Source   // computed on first use
 	deltas    *deltaCache
 }
 

@@ -40,7 +40,7 @@ type Store struct {
 	state *state     // replaced on each change, never modified
 	// served is the state from which current is compiled. It equals state, unless gate makes a table wait.
 	served     *state
-	gate       Gate // nil = no table waits
+	guard      Guard // nil = no table waits
 	unsent     []*changeset
 	needsDelta bool // there is a change that is not in unsent, so peers must fetch a delta
 	dropped    []*entry
@@ -73,8 +73,8 @@ func (s *Store) Changed() <-chan struct{} {
 // compiled. The caller holds mu.
 func (s *Store) publish(next *state, table *routetable.Table) {
 	if !s.waits(next) {
-		if s.gate != nil {
-			s.gate.Taking(NewTable{next, s.served})
+		if s.guard != nil {
+			s.guard.Taking(NewTable{next, s.served})
 		}
 		if table == nil {
 			table = next.table(s.Table())

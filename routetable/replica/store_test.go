@@ -67,7 +67,7 @@ func pull(t require, to, from *replica.Store) {
 
 func ruleNames(s *replica.Store) []string {
 	var out []string
-	for _, r := range s.Table().Rules() {
+	for _, r := range s.Table().CompiledRoutes() {
 		out = append(out, r.Name)
 	}
 	return out
@@ -91,7 +91,7 @@ func TestEditsOfDifferentObjectsBothSurvive(t *testing.T) {
 	if got := a.Table().Stamp().String(); got != "2@b" {
 		t.Errorf("got stamp %s, want 2@b", got)
 	}
-	for _, r := range a.Table().Rules() {
+	for _, r := range a.Table().CompiledRoutes() {
 		if want := map[string]string{"x": "from a", "y": "from b"}[r.Name]; string(r.Respond.Body) != want {
 			t.Errorf("%s: got %q, want %q", r.Name, r.Respond.Body, want)
 		}
@@ -112,7 +112,7 @@ func TestEditsOfOneObjectConflictAndTheLoserIsShown(t *testing.T) {
 		if len(c) != 1 || c[0].Winner.String() != "2@b" || c[0].Loser.String() != "2@a" || !bytes.Contains(c[0].LoserData, []byte("from a")) {
 			t.Fatalf("got conflicts %+v, want 2@b over 2@a", c)
 		}
-		if got := string(s.Table().Rules()[0].Respond.Body); got != "from b" {
+		if got := string(s.Table().CompiledRoutes()[0].Respond.Body); got != "from b" {
 			t.Errorf("got %q, want the edit of b", got)
 		}
 		if _, err := s.Show(crdt.Stamp{Version: 2}); !errors.Is(err, replica.ErrAmbiguousVersion) {
@@ -179,13 +179,13 @@ func TestAChangesetWaitsForItsPredecessors(t *testing.T) {
 	if err := b.Merge(second); err != nil {
 		t.Fatal(err)
 	}
-	if n := len(b.Table().Rules()); n != 0 || len(b.Unserved()) != 1 {
+	if n := len(b.Table().CompiledRoutes()); n != 0 || len(b.Unserved()) != 1 {
 		t.Fatalf("got %d rules and held %v, want none and one", n, b.Unserved())
 	}
 	if err := b.Merge(first); err != nil {
 		t.Fatal(err)
 	}
-	if r := b.Table().Rules(); len(r) != 1 || r[0].Broken != "" || len(b.Unserved()) != 0 {
+	if r := b.Table().CompiledRoutes(); len(r) != 1 || r[0].Broken != "" || len(b.Unserved()) != 0 {
 		t.Fatalf("got rules %v, held %v", r, b.Unserved())
 	}
 	if !bytes.Equal(a.Digest(), b.Digest()) {
@@ -204,7 +204,7 @@ func TestWhatAMergeLeavesDanglingIsBrokenAndHeld(t *testing.T) {
 	pull(t, a, b)
 	pull(t, b, a)
 	for _, s := range []*replica.Store{a, b} {
-		if r := s.Table().Rules(); len(r) != 1 || r[0].Broken == "" || len(s.Unserved()) != 1 {
+		if r := s.Table().CompiledRoutes(); len(r) != 1 || r[0].Broken == "" || len(s.Unserved()) != 1 {
 			t.Errorf("got rules %+v, held %v", r, s.Unserved())
 		}
 	}
@@ -318,7 +318,7 @@ func TestObjectsOfANewerVersionAreHeldAndPassedOn(t *testing.T) {
 	if err := a.Merge(forged(t, 7)); err != nil {
 		t.Fatal(err)
 	}
-	if rules := a.Table().Rules(); len(rules) != 1 || rules[0].Respond.Status != 503 || len(a.Unserved()) != 1 { // its requests don't fall to a wider route
+	if rules := a.Table().CompiledRoutes(); len(rules) != 1 || rules[0].Respond.Status != 503 || len(a.Unserved()) != 1 { // its requests don't fall to a wider route
 		t.Fatalf("got %v, held %v", ruleNames(a), a.Unserved())
 	}
 	pull(t, b, a)

@@ -34,7 +34,7 @@ func (s *Store) Unserved() []Unserved {
 			out = append(out, Unserved{Object: e.String(), Stamp: e.stamp, Reason: e.fault, Foreign: true})
 		}
 	}
-	for _, r := range table.Rules() {
+	for _, r := range table.CompiledRoutes() {
 		if r.Broken != "" {
 			out = append(out, Unserved{Object: r.Spec.ID().String(), Stamp: r.Stamp, Reason: r.Broken})
 		}

@@ -55,7 +55,7 @@ func TestAnIncludedPageKeepsAllTextButItsPlaceholders(t *testing.T) {
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	body := table.Rule("r").ErrorPage(404, "").Body
+	body := table.CompiledRoute("r").ErrorPage(404, "").Body
 	if len(body) != 2 || body[0].Variable != routetable.ErrorStatus || body[1].Text != " "+script {
 		t.Errorf("the page has the parts %+v, want the status and the script", body)
 	}

@@ -25,7 +25,7 @@ const editSignal = syscall.SIGUSR1
 type member struct {
 	mesh    *gossip.Mesh
 	reports *roster.Roster
-	report  roster.Node
+	report  roster.Report
 }
 
 // members plays the other nodes in the mesh of the node at p.Addr. They have one route table among them, so that an edit
@@ -67,15 +67,15 @@ func startMember(name, seed string, routes *replica.Store) (m *member, err error
 	const region = "far"
 	m = &member{
 		reports: roster.New(name, 1),
-		report: roster.Node{
-			Name:          name,
-			Region:        region,
-			Weight:        100,
-			StartedAt:     1,
-			Phase:         roster.Serving,
-			Reports:       roster.NewestReports,
-			LimitMessages: roster.LimitPlans,
-			Listeners:     "http",
+		report: roster.Report{
+			Name:       name,
+			Region:     region,
+			Weight:     100,
+			StartedAt:  1,
+			Phase:      roster.Serving,
+			Reports:    roster.NewestReports,
+			Capability: roster.LimitPlans,
+			Listeners:  "http",
 		},
 	}
 	cfg := gossip.Config{Name: name, ID: name, Region: region, Bind: "127.0.0.1:0", Seeds: []string{seed}}

@@ -82,7 +82,7 @@ func (l *ledger) reject(message string, err error) {
 // of must.
 func (l *ledger) check(table *routetable.Table, must []*changeset) error {
 	have := map[string]crdt.Stamp{}
-	for _, r := range table.Rules() {
+	for _, r := range table.CompiledRoutes() {
 		have[r.Name] = r.Stamp
 	}
 	l.mu.Lock()

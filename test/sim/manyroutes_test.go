@@ -57,7 +57,7 @@ func (m *machine) replaceRoutes(names ...string) {
 }
 
 func (m *machine) routeNames() (names []string) {
-	for _, rule := range m.process.node.Table().Rules() {
+	for _, rule := range m.process.node.Table().CompiledRoutes() {
 		names = append(names, rule.Spec.Name)
 	}
 	slices.Sort(names)

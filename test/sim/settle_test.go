@@ -150,7 +150,7 @@ func (m *machine) servesNewest(history []*changeset) error {
 		}
 	}
 	served := map[string]crdt.Stamp{}
-	for _, r := range m.process.node.Table().Rules() {
+	for _, r := range m.process.node.Table().CompiledRoutes() {
 		served[r.Name] = r.Stamp
 	}
 	var errs []error

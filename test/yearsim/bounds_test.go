@@ -69,7 +69,7 @@ func TestMemoryAtEachBoundAndAfterTheEnd(t *testing.T) {
 		"reports of nodes": {20, func(m *mesh) {
 			for i := range 4000 {
 				other := roster.New(fmt.Sprint("id-", i), 1)
-				other.SetSelf(roster.Node{Name: fmt.Sprint("node-", i), Region: "eu"})
+				other.SetSelf(roster.Report{Name: fmt.Sprint("node-", i), Region: "eu"})
 				report, _ := other.Changes(1 << 20)
 				if err := m.machines[0].nodes.Merge(report); err != nil {
 					m.t.Fatal(err)
@@ -197,7 +197,7 @@ func (m *mesh) begin(number uint64, size int) {
 var perClient = &quota.Limit{Name: "client", Rate: 10, Burst: 10, Isolated: .5}
 
 func (m *mesh) take(i int) {
-	m.engine.Take(m.since(), []quota.Ask{{Limit: perClient, Key: quota.Key(uint64(i+1) * 0x9e3779b97f4a7c15)}})
+	m.engine.Take(m.since(), []quota.Cost{{Limit: perClient, Key: quota.Key(uint64(i+1) * 0x9e3779b97f4a7c15)}})
 	if i%1000 == 0 {
 		m.poll()
 	}

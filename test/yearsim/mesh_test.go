@@ -214,7 +214,7 @@ func (m *mesh) use(n, most int) {
 // report has each node report its load and health.
 func (m *mesh) report() {
 	for i, one := range m.machines {
-		one.nodes.SetSelf(roster.Node{Name: one.name, Region: "eu", Phase: roster.Serving, Load: roster.Load{CPU: float64(m.now.Hour()) / 100}})
+		one.nodes.SetSelf(roster.Report{Name: one.name, Region: "eu", Phase: roster.Serving, Load: roster.Load{CPU: float64(m.now.Hour()) / 100}})
 		one.health.SetVerdicts([]failover.Verdict{{Upstream: "orders", URL: "http://10.0.0.1", Check: failover.CheckUp, Since: int64(i)}})
 	}
 }

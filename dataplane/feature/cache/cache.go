@@ -68,12 +68,12 @@ type cache struct {
 
 // routeSet describes the routes that have a cache, in the table and on trial. It is immutable.
 type routeSet struct {
-	revisions map[*routetable.Rule]revision
+	revisions map[*routetable.CompiledRoute]revision
 	rules     rulesByName
 }
 
 // rulesByName has the rules of each route. A route that is on trial can have two rules.
-type rulesByName map[string][]*routetable.Rule
+type rulesByName map[string][]*routetable.CompiledRoute
 
 // ignoredQueries returns ignore_query of each rule of a route.
 func (rules rulesByName) ignoredQueries(name string) (all []patterns) {
@@ -87,7 +87,7 @@ func (rules rulesByName) ignoredQueries(name string) (all []patterns) {
 // gets a response that was fetched with another configuration.
 type revision [sha256.Size]byte
 
-func revisionOf(rule *routetable.Rule) revision {
+func revisionOf(rule *routetable.CompiledRoute) revision {
 	specs := []any{rule.Spec}
 	for _, t := range rule.Targets {
 		specs = append(specs, t.Upstream.Spec)
@@ -96,7 +96,7 @@ func revisionOf(rule *routetable.Rule) revision {
 	return sha256.Sum256(text)
 }
 
-func (c *cache) build(rule *routetable.Rule) (feature.Filter, error) {
+func (c *cache) build(rule *routetable.CompiledRoute) (feature.Filter, error) {
 	switch {
 	case rule.Spec.Cache != nil:
 		return newRoute(c, rule), nil
@@ -109,13 +109,13 @@ func (c *cache) build(rule *routetable.Rule) (feature.Filter, error) {
 // prepare frees the entries and metrics of routes that have changed or gone.
 func (c *cache) prepare(table, onTrial *routetable.Table) {
 	old := c.routes.Load()
-	next := &routeSet{map[*routetable.Rule]revision{}, rulesByName{}}
+	next := &routeSet{map[*routetable.CompiledRoute]revision{}, rulesByName{}}
 	inUse := map[revision]bool{}
 	for _, t := range []*routetable.Table{table, onTrial} {
 		if t == nil {
 			continue
 		}
-		for _, rule := range t.Rules() {
+		for _, rule := range t.CompiledRoutes() {
 			if rule.Spec.Cache == nil {
 				continue
 			}

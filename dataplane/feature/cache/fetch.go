@@ -215,7 +215,7 @@ func (t *fetch) newEntry(x *exchange.Exchange, status int, fields []message.Fiel
 	if x.Attempt.Private || hasSessionID(x, fields) {
 		return nil
 	}
-	if x.Rule.UpstreamErrorPage(status) != nil { // a hit would not get the route's error page
+	if x.Route.UpstreamErrorPage(status) != nil { // a hit would not get the route's error page
 		return nil
 	}
 	return &entry{

@@ -73,7 +73,7 @@ type claims map[string][]string
 
 func (c claims) Claim(name string) []string { return c[name] }
 
-func buildLogin(rule *routetable.Rule, a *routetable.Auth) (feature.AuthMethod, error) {
+func buildLogin(rule *routetable.CompiledRoute, a *routetable.Auth) (feature.AuthMethod, error) {
 	if a.Login == nil {
 		return nil, nil
 	}

@@ -23,7 +23,7 @@ type key [sha256.Size]byte
 func (r *route) keyOf(x *exchange.Exchange, asked *httpcache.Request) (key, httpcache.Privacy) {
 	b := append(x.Scratch.Small[:0], r.revision[:]...)
 	numbers := [...]int{
-		slices.Index(x.Rule.Targets, x.Target),
+		slices.Index(x.Route.Targets, x.Target),
 		x.MatchedPrefix,
 		x.Proxied.Port,
 		flag(x.HTTPS),
@@ -43,11 +43,11 @@ func (r *route) keyOf(x *exchange.Exchange, asked *httpcache.Request) (key, http
 	for _, part := range parts {
 		b = append(append(b, part...), '\n') // no part of a request's head has this byte
 	}
-	if x.Rule.HasURLTemplate() { // the upstream's URL can depend on headers and on the user
+	if x.Route.HasURLTemplate() { // the upstream's URL can depend on headers and on the user
 		b = append(r.cache.host.Proxy.AppendRewritten(b, x), '\n')
 	}
 	// With pass_query, even a public response may be meant only for the URL with this API key.
-	b = append(append(b, credentials.PassedKeys(x.Rule.Rule, x.QueryKeys)...), '\n')
+	b = append(append(b, credentials.PassedKeys(x.Route.CompiledRoute, x.QueryKeys)...), '\n')
 	privacy := privacyOf(x, asked)
 	if len(r.per) > 0 {
 		b, privacy = r.appendPartition(b, x, privacy)
@@ -72,7 +72,7 @@ func flag(b bool) int {
 func privacyOf(x *exchange.Exchange, asked *httpcache.Request) httpcache.Privacy {
 	edit := requestEdit(x)
 	switch {
-	case len(x.Rule.Spec.Auth) > 0,
+	case len(x.Route.Spec.Auth) > 0,
 		x.ParentAuth,
 		asked.Credentials,
 		asked.ProxyIdentity,
@@ -111,7 +111,7 @@ func requestEdit(x *exchange.Exchange) *routetable.HeaderEdit {
 	if own := x.Target.Rule; own != nil {
 		return own.RequestHeaders
 	}
-	return x.Rule.RequestHeaders
+	return x.Route.RequestHeaders
 }
 
 // setsFromRequest reports whether edit gives a header a value with placeholders.
@@ -148,7 +148,7 @@ func (r *route) appendPartition(b []byte, x *exchange.Exchange, privacy httpcach
 		byCookie = byCookie || s.kind == "cookie" || s == separator{"header", "cookie"}
 		b = append(b, '\n')
 	}
-	if x.Rule.Spec.HasTenantClaim() { // one user can belong to several tenants
+	if x.Route.Spec.HasTenantClaim() { // one user can belong to several tenants
 		b = append(r.appendValue(b, x, separator{kind: "tenant"}), '\n')
 	}
 	switch {
@@ -166,10 +166,10 @@ func (r *route) appendPartition(b []byte, x *exchange.Exchange, privacy httpcach
 
 // isVerified reports whether the route's authentication has established the value of s.
 func isVerified(x *exchange.Exchange, s separator) bool {
-	return len(x.Rule.Spec.Auth) > 0 &&
+	return len(x.Route.Spec.Auth) > 0 &&
 		(s.kind == "tenant" ||
 			s.kind == "claim" ||
-			(s.kind == "header" && slices.Contains(x.Rule.Auth.CopiedHeaders, s.name)))
+			(s.kind == "header" && slices.Contains(x.Route.Auth.CopiedHeaders, s.name)))
 }
 
 // appendValue appends nothing if the request lacks the value.
@@ -190,7 +190,7 @@ func (r *route) appendValue(b []byte, x *exchange.Exchange, s separator) []byte 
 			r.eachSent(x, s.name, func(value []byte) { b = appendLine(b, value) })
 		} else {
 			b = appendReceived(b, x, s.name) // even if the route removes the header, as it may remove an API key
-			b = appendTexts(b, []string{string(credentials.KeyInPlaceOf(s.name, x.Rule.Rule, x.QueryKeys))})
+			b = appendTexts(b, []string{string(credentials.KeyInPlaceOf(s.name, x.Route.CompiledRoute, x.QueryKeys))})
 		}
 	case "cookie":
 		b = appendCookie(b, x.FieldsFor("cookie"), s.name)
@@ -226,7 +226,7 @@ func (r *route) appendCredentials(b []byte, x *exchange.Exchange, withCookies bo
 }
 
 // credentialHeaders returns the names of the headers that may carry credentials, beginning with Cookie.
-func credentialHeaders(rule *routetable.Rule) []string {
+func credentialHeaders(rule *routetable.CompiledRoute) []string {
 	names := []string{"cookie", "authorization"}
 	for _, a := range rule.Auth {
 		if a.APIKey != nil {

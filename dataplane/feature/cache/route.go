@@ -29,7 +29,7 @@ type route struct {
 	hasOtherCredentials bool // a key in the query, a token or a login can take the place of a tenant's header
 }
 
-func newRoute(c *cache, rule *routetable.Rule) *route {
+func newRoute(c *cache, rule *routetable.CompiledRoute) *route {
 	spec := rule.Spec.Cache
 	r := &route{
 		cache:             c,
@@ -81,7 +81,7 @@ func (r *route) Request(x *exchange.Exchange) (*feature.Response, feature.Hook) 
 		return nil, nil // this share of the split has a response of its own
 	}
 	l := lookup{route: r, asked: httpcache.ParseRequest(x.Fields, r.settings)}
-	isEnabled := r.cache.size != 0 && x.Regions.Allows(x.Rule.Table.Region()) // a tenant's data stays in its regions
+	isEnabled := r.cache.size != 0 && x.Regions.Allows(x.Route.Table.Region()) // a tenant's data stays in its regions
 	if l.asked.Bypass || !isEnabled || isBoundToClient(x, &l.asked) {
 		r.count(x, bypass)
 		return nil, bypassed{}
@@ -124,7 +124,7 @@ func isBoundToClient(x *exchange.Exchange, asked *httpcache.Request) bool {
 func needsStickyCookie(x *exchange.Exchange) bool {
 	sticky := x.Target.Upstream.Sticky
 	usesCookie := sticky != nil && sticky.Header == ""
-	return usesCookie && x.StickyEndpoint == nil && len(x.Rule.TargetsFor(x.TenantRule())) > 1
+	return usesCookie && x.StickyEndpoint == nil && len(x.Route.TargetsFor(x.CompiledTenant())) > 1
 }
 
 // hasSessionID reports whether fields have the header of the upstream's sticky sessions.

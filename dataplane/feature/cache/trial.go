@@ -36,13 +36,16 @@ func (c *cache) markIfCached(x *exchange.Exchange) {
 	if x.Target.Upstream == nil {
 		return
 	}
-	x.Result.WasCached = slices.ContainsFunc(c.routes.Load().rules[x.Rule.Name], func(rule *routetable.Rule) bool {
-		return c.savesFetch(x, rule)
-	})
+	x.Result.WasCached = slices.ContainsFunc(
+		c.routes.Load().rules[x.Route.Name],
+		func(rule *routetable.CompiledRoute) bool {
+			return c.savesFetch(x, rule)
+		},
+	)
 }
 
 // savesFetch reports whether the store has a response that the cache of rule could serve or revalidate for a request.
-func (c *cache) savesFetch(x *exchange.Exchange, rule *routetable.Rule) bool {
+func (c *cache) savesFetch(x *exchange.Exchange, rule *routetable.CompiledRoute) bool {
 	spec := rule.Spec.Cache
 	r := route{cache: c, ignoredCookies: spec.IgnoreCookies, ignoredQuery: spec.IgnoreQuery}
 	client := feature.HeadOf(x)

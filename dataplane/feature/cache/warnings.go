@@ -11,11 +11,11 @@ import (
 )
 
 // warningsOf describes each URL and prefix of a purge that cannot match a response of the rules.
-func warningsOf(p *purge, rules []*routetable.Rule) (warnings []string) {
+func warningsOf(p *purge, rules []*routetable.CompiledRoute) (warnings []string) {
 	check := func(kind string, selectors []string) {
 		for _, text := range selectors {
 			reason := ""
-			canMatch := slices.ContainsFunc(rules, func(rule *routetable.Rule) bool {
+			canMatch := slices.ContainsFunc(rules, func(rule *routetable.CompiledRoute) bool {
 				reason = whyNoMatch(rule.Spec, text, kind == "prefix")
 				return reason == ""
 			})

@@ -84,13 +84,13 @@ func usesParameters(l *live.Limit) bool {
 // a client could name a free operation on a route that rewrites every path to a paid operation.
 func upstreamPath(proxy feature.Proxy, x *exchange.Exchange) string {
 	switch {
-	case !x.Rule.RewritesPath():
+	case !x.Route.RewritesPath():
 		return string(x.Path)
-	case x.Rule.HasURLTemplate():
+	case x.Route.HasURLTemplate():
 		path, _, _ := bytes.Cut(proxy.AppendRewritten(nil, x), []byte("?"))
 		return string(path)
 	}
-	return string(x.Rule.RewritePath(nil, x.Path, x.MatchedPrefix))
+	return string(x.Route.RewritePath(nil, x.Path, x.MatchedPrefix))
 }
 
 func (c *call) isFree() bool { return c.operation == llmusage.Free || c.operation.DependsOnBody() }

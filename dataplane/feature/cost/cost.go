@@ -34,8 +34,8 @@ type limits struct {
 	settling sync.WaitGroup
 }
 
-func (l *limits) build(rule *routetable.Rule) (feature.Filter, error) {
-	if len(rule.Targets) == 0 || !slices.ContainsFunc(rule.Limits, (*routetable.LimitRule).HasCost) {
+func (l *limits) build(rule *routetable.CompiledRoute) (feature.Filter, error) {
+	if len(rule.Targets) == 0 || !slices.ContainsFunc(rule.Limits, (*routetable.CompiledLimit).HasCost) {
 		return nil, nil
 	}
 	return l, nil
@@ -48,7 +48,7 @@ func (l *limits) run(ctx context.Context) {
 
 // Request implements filter.Filter.
 func (l *limits) Request(x *exchange.Exchange) (*feature.Response, feature.Hook) {
-	if x.Upgrade != nil && slices.ContainsFunc(x.Rule.CostLimits, enforcesTokens) {
+	if x.Upgrade != nil && slices.ContainsFunc(x.Route.CostLimits, enforcesTokens) {
 		x.Result.Reject(problem.Error{
 			Code:   problem.Denied,
 			Detail: "The route limits tokens, which cannot be counted after a switch of protocols.",
@@ -88,7 +88,7 @@ func enforcesTokens(l *live.Limit) bool { return countsTokens(l) && !l.Shadow }
 // limitsFor returns the limits with a cost that apply to a request. Only POST uses tokens, although a stored response
 // repeats its usage when it is fetched.
 func limitsFor(x *exchange.Exchange) (all []*live.Limit) {
-	for _, l := range x.Rule.CostLimits {
+	for _, l := range x.Route.CostLimits {
 		if countsTokens(l) && string(x.Method) != "POST" {
 			continue
 		}

@@ -34,8 +34,8 @@ type limiter struct {
 func (l *limiter) Configure(all []*quota.Limit)                  { l.engine.Configure(0, all) }
 func (l *limiter) Key(of *quota.Limit, subject []byte) quota.Key { return l.secret.Key(of, subject) }
 func (l *limiter) Name(quota.Key, string)                        {}
-func (l *limiter) Take(asks []quota.Ask) quota.Decision          { return l.engine.Take(0, asks) }
-func (l *limiter) Release(asks []quota.Ask)                      { l.engine.Release(asks) }
+func (l *limiter) Take(asks []quota.Cost) quota.Decision         { return l.engine.Take(0, asks) }
+func (l *limiter) Release(asks []quota.Cost)                     { l.engine.Release(asks) }
 func (l *limiter) Wait(quota.Ticket, func() bool) quota.Decision { panic("a call has to wait") }
 
 // used returns what all keys of a limit have used.

@@ -139,7 +139,7 @@ func (m *meter) Finish(x *exchange.Exchange, err error) {
 		}
 		cost, isReported := m.headerCosts[r.limit.Cost.Header]
 		if !isReported && !isFree {
-			cost = r.ask.Cost
+			cost = r.ask.Amount
 			usage.Estimated = true
 		}
 		if !usage.HasCost {

@@ -63,7 +63,7 @@ func (m *metrics) all() []prometheus.Collector {
 }
 
 func ownerOf(x *exchange.Exchange) owner {
-	o := owner{route: x.Rule.Name}
+	o := owner{route: x.Route.Name}
 	if x.Tenant != nil && !x.Tenant.IsStored() {
 		o.tenant = x.Tenant.Name
 	}
@@ -122,11 +122,12 @@ func (m *metrics) prune(table, onTrial *routetable.Table) {
 }
 
 func (o owner) existsIn(t *routetable.Table) bool {
-	return t.Rule(o.route) != nil && (o.tenant == "" || t.Tenant(o.tenant) != nil)
+	return t.CompiledRoute(o.route) != nil && (o.tenant == "" || t.Tenant(o.tenant) != nil)
 }
 
 func (e entry) existsIn(t *routetable.Table) bool {
-	return e.owner.existsIn(t) && slices.ContainsFunc(t.Rule(e.route).Limits, func(l *routetable.LimitRule) bool {
-		return l.Name == e.limit && l.Cost.Weights != nil && l.Cost.Weights.Has(e.model)
-	})
+	return e.owner.existsIn(t) &&
+		slices.ContainsFunc(t.CompiledRoute(e.route).Limits, func(l *routetable.CompiledLimit) bool {
+			return l.Name == e.limit && l.Cost.Weights != nil && l.Cost.Weights.Has(e.model)
+		})
 }

@@ -16,13 +16,13 @@ import (
 // reservation is the estimated cost of a request at one limit.
 type reservation struct {
 	limit    *live.Limit
-	ask      quota.Ask
+	ask      quota.Cost
 	decision quota.Decision // for a shadow limit, the verdict can still be Wait
 	advance  int64          // see billing.Advance
 }
 
 // exceedsBurst reports whether the limit would deny the reservation even if nothing had been used.
-func (r *reservation) exceedsBurst() bool { return float64(r.ask.Cost) > r.ask.Limit.Burst }
+func (r *reservation) exceedsBurst() bool { return float64(r.ask.Amount) > r.ask.Limit.Burst }
 
 // reserve makes a reservation at each limit, and rejects x if a limit denies it. In both cases the caller must settle
 // all reservations.
@@ -33,10 +33,10 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 	for i, limit := range applicable {
 		q := limit.Quotas[0]
 		x.Scratch.LimitSubject = x.AppendLimitSubject(x.Scratch.LimitSubject[:0], limit.Key)
-		ask := quota.Ask{
+		ask := quota.Cost{
 			Limit:  q,
-			Key:    billing.Key(limiter, x.TenantRule().BillingDayFor(limit.Key), q, x.Scratch.LimitSubject),
-			Cost:   c.estimate(limit),
+			Key:    billing.Key(limiter, x.CompiledTenant().BillingDayFor(limit.Key), q, x.Scratch.LimitSubject),
+			Amount: c.estimate(limit),
 			Charge: quota.ChargeReservation,
 		}
 		all[i] = reservation{limit: limit, ask: ask}
@@ -45,7 +45,7 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 			all[i].decision.EndWithMonth(time.Now())
 			continue
 		}
-		all[i].decision = limiter.Take([]quota.Ask{ask})
+		all[i].decision = limiter.Take([]quota.Cost{ask})
 		if all[i].decision.First {
 			limiter.Name(ask.Key, x.LimitSubjectName(limit.Key))
 		}
@@ -55,7 +55,7 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 			began := time.Now()
 			isDelayed := r.decision.Verdict == quota.Wait
 			r.decision = l.await(r.decision)
-			billing.EndWithPeriod(limiter, x.TenantRule().BillingDayFor(r.limit.Key), &r.decision)
+			billing.EndWithPeriod(limiter, x.CompiledTenant().BillingDayFor(r.limit.Key), &r.decision)
 			if isDelayed {
 				x.NoteLimitWait(r.limit, began, r.decision.Verdict)
 			}
@@ -73,7 +73,7 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 			r.limit.Counts.Allowed.Add(1)
 		}
 		if r.decision.Verdict == quota.Allow {
-			r.advance = billing.Advance(limiter, &r.ask, r.ask.Cost)
+			r.advance = billing.Advance(limiter, &r.ask, r.ask.Amount)
 		}
 		if !r.limit.Shadow && r.ask.Limit.Monthly {
 			x.Scratch.MonthlyQuotas = append(x.Scratch.MonthlyQuotas, r.decision)
@@ -155,11 +155,16 @@ func (l *limits) settle(r reservation, cost int64) {
 		return
 	}
 	billing.Add(l.host.Proxy.Limiter(), &r.ask, cost-r.advance)
-	if cost == r.ask.Cost && !r.ask.Limit.Reserves { // the home counts the open reservations of tokens
+	if cost == r.ask.Amount && !r.ask.Limit.Reserves { // the home counts the open reservations of tokens
 		return
 	}
-	difference := quota.Ask{Limit: r.ask.Limit, Key: r.ask.Key, Cost: cost - r.ask.Cost, Charge: quota.ChargeCallAlways}
-	if d := l.host.Proxy.Limiter().Take([]quota.Ask{difference}); d.Verdict == quota.Wait {
+	difference := quota.Cost{
+		Limit:  r.ask.Limit,
+		Key:    r.ask.Key,
+		Amount: cost - r.ask.Amount,
+		Charge: quota.ChargeCallAlways,
+	}
+	if d := l.host.Proxy.Limiter().Take([]quota.Cost{difference}); d.Verdict == quota.Wait {
 		l.settling.Go(func() { l.await(d) }) // the limiter keeps the answer until it is fetched
 	}
 }

@@ -20,7 +20,7 @@ func New(host *feature.Host) feature.Feature {
 	return feature.Feature{
 		Name:      "error_pages",
 		ErrorBody: p.forGatewayError,
-		Build: func(rule *routetable.Rule) (feature.Filter, error) {
+		Build: func(rule *routetable.CompiledRoute) (feature.Filter, error) {
 			if !rule.HasUpstreamErrorPages() {
 				return nil, nil
 			}
@@ -49,7 +49,7 @@ func (p *pages) Response(x *exchange.Exchange) *feature.Response {
 		return nil
 	}
 	original := &x.Attempt.Response
-	page := x.Rule.UpstreamErrorPage(original.Status)
+	page := x.Route.UpstreamErrorPage(original.Status)
 	if page == nil || x.IsErrorOfGateway() {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (p *pages) forGatewayError(x *exchange.Exchange) *feature.Response {
 }
 
 // fetch returns the page from its upstream, or nil if that fails. x.Result.Status is the status of the error.
-func (p *pages) fetch(x *exchange.Exchange, page *routetable.PageRule) *feature.Response {
+func (p *pages) fetch(x *exchange.Exchange, page *routetable.CompiledPage) *feature.Response {
 	r := p.host.Proxy.Fetch(x, page.Upstream, page.RequestHeaders)
 	if r == nil || !message.HasBody(r.Status) {
 		return nil

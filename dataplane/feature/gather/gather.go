@@ -19,7 +19,7 @@ import (
 func New(host *feature.Host) feature.Feature {
 	return feature.Feature{
 		Name: "gather",
-		Build: func(rule *routetable.Rule) (feature.Filter, error) {
+		Build: func(rule *routetable.CompiledRoute) (feature.Filter, error) {
 			if rule.Gather == nil {
 				return nil, nil
 			}

@@ -187,7 +187,7 @@ func TestAPublicSuffixIsRejectedAsTheCookieDomain(t *testing.T) {
 	for domain, want := range map[string]bool{"duckdns.org": true, "me.duckdns.org": false} {
 		s := newSite(t, `routes: [{name: wiki, hosts: [wiki.me.duckdns.org], upstream: up,
   auth: [{login: {issuer: ISSUER, client_id: wiki, anyone: true, cookie_domain: `+domain+`}}]}]`)
-		if got := fmt.Sprint(s.feature.Lacks(s.Table.Rules())); strings.Contains(got, "public suffix") != want {
+		if got := fmt.Sprint(s.feature.Lacks(s.Table.CompiledRoutes())); strings.Contains(got, "public suffix") != want {
 			t.Errorf("%s: got %s", domain, got)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 type client struct {
 	*feature
 	source
-	rule         *routetable.Rule
+	rule         *routetable.CompiledRoute
 	kind         string // the method's key in the route file
 	id           string
 	secretRef    string // the secret itself, secret:NAME, or empty
@@ -26,7 +26,7 @@ type client struct {
 	discoveryURL string // the discovery document, if the route names it
 }
 
-func (f *feature) loginClient(rule *routetable.Rule, l *routetable.Login) client {
+func (f *feature) loginClient(rule *routetable.CompiledRoute, l *routetable.Login) client {
 	return client{
 		feature:      f,
 		source:       source{l.Issuer, cmp.Or(l.DiscoveryURL, documentURL(l.Issuer)), l.CA},
@@ -38,7 +38,7 @@ func (f *feature) loginClient(rule *routetable.Rule, l *routetable.Login) client
 	}
 }
 
-func (f *feature) introspectionClient(rule *routetable.Rule, i *routetable.Introspect) client {
+func (f *feature) introspectionClient(rule *routetable.CompiledRoute, i *routetable.Introspect) client {
 	c := client{
 		feature:      f,
 		source:       source{issuer: i.Issuer, ca: i.CA},

@@ -91,7 +91,7 @@ func methodFor(x *exchange.Exchange, methods []*method, route, path string) *met
 		Path:     routedPath(x, path),
 		Fields:   &x.Scratch.View,
 	}
-	if rule := x.Table.Compiled.RuleBehindRedirect(&request); rule != nil {
+	if rule := x.Table.Compiled.RouteBehindRedirect(&request); rule != nil {
 		names = append(names, rule.Name)
 	}
 	for _, name := range names {

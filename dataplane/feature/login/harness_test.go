@@ -310,7 +310,7 @@ func (s *site) logOut(body string) {
 	s.check(err)
 }
 
-func (s *site) missing() string { return s.feature.Missing(s.Table.Rules()[0]) }
+func (s *site) missing() string { return s.feature.Missing(s.Table.CompiledRoutes()[0]) }
 
 func (s *site) problems() string { return strings.Join(s.feature.Problems(), "\n") }
 

@@ -47,7 +47,7 @@ type introspector struct {
 	asking  singleflight.Group
 }
 
-func (f *feature) newIntrospector(rule *routetable.Rule, spec *routetable.Introspect) *introspector {
+func (f *feature) newIntrospector(rule *routetable.CompiledRoute, spec *routetable.Introspect) *introspector {
 	rules := credentials.ClaimRules{Require: spec.Require, AllowUnverifiedEmail: spec.AllowUnverifiedEmail}
 	in := &introspector{
 		client:  f.introspectionClient(rule, spec),
@@ -74,7 +74,7 @@ func (in *introspector) Authenticate(x *exchange.Exchange) *filter.AuthError {
 			Error: problem.Error{
 				Code:   problem.Unauthenticated,
 				Detail: "The route requires credentials.",
-				Fields: x.Rule.Auth.MissingChallenge,
+				Fields: x.Route.Auth.MissingChallenge,
 			},
 		}
 	}
@@ -108,7 +108,7 @@ func (in *introspector) Authenticate(x *exchange.Exchange) *filter.AuthError {
 func invalidToken(x *exchange.Exchange, why string) *filter.AuthError {
 	return &filter.AuthError{
 		Rank:  filter.BadCredentials,
-		Error: problem.Error{Code: problem.Unauthenticated, Detail: why, Fields: x.Rule.Auth.InvalidChallenge},
+		Error: problem.Error{Code: problem.Unauthenticated, Detail: why, Fields: x.Route.Auth.InvalidChallenge},
 	}
 }
 

@@ -143,7 +143,7 @@ func newCookieKeys(now func() time.Time, push func(state string)) *rotating.Keys
 	})
 }
 
-func (f *feature) buildAuth(rule *routetable.Rule, a *routetable.Auth) (bounded.AuthMethod, error) {
+func (f *feature) buildAuth(rule *routetable.CompiledRoute, a *routetable.Auth) (bounded.AuthMethod, error) {
 	switch {
 	case a.Login != nil:
 		return f.newMethod(rule, a.Login), nil
@@ -209,7 +209,7 @@ func (f *feature) prepare(table, onTrial *routetable.Table) {
 		if t == nil {
 			continue
 		}
-		for _, rule := range t.Rules() {
+		for _, rule := range t.CompiledRoutes() {
 			for c := range f.clientsOf(rule) {
 				sources[c.source] = true
 			}
@@ -262,7 +262,7 @@ func (r *registry) find(route, name string) *method {
 }
 
 // clientsOf yields the client of each of the rule's methods that belong to this feature.
-func (f *feature) clientsOf(rule *routetable.Rule) iter.Seq[client] {
+func (f *feature) clientsOf(rule *routetable.CompiledRoute) iter.Seq[client] {
 	return func(yield func(client) bool) {
 		for _, a := range rule.Auth {
 			if a.Login != nil && !yield(f.loginClient(rule, a.Login)) {
@@ -276,7 +276,7 @@ func (f *feature) clientsOf(rule *routetable.Rule) iter.Seq[client] {
 }
 
 // lacks asks no provider, so that a provider's outage cannot hold up a change.
-func (f *feature) lacks(rules []*routetable.Rule) (all []api.Mistake) {
+func (f *feature) lacks(rules []*routetable.CompiledRoute) (all []api.Mistake) {
 	for _, rule := range rules {
 		for c := range f.clientsOf(rule) {
 			object := rule.Spec.ID().String()
@@ -334,7 +334,7 @@ const keysNotShared = "a login is only valid at the node that began it, because 
 // isCutOff reports whether there are other nodes, which cannot get the keys of this node.
 func (f *feature) isCutOff() bool { return !f.cfg.SharesKeys && len(f.node.Mesh.Nodes()) > 1 }
 
-func (f *feature) missing(rule *routetable.Rule) string {
+func (f *feature) missing(rule *routetable.CompiledRoute) string {
 	var reasons []string
 	for c := range f.clientsOf(rule) {
 		if _, err := c.secret(); err != nil {

@@ -184,7 +184,7 @@ func TestARouteCannotSendKeysPasswordsOrTheSecretsOfOthers(t *testing.T) {
 		route := &routetable.Route{Name: "r", Respond: &routetable.Respond{Status: 200}, Auth: []routetable.Auth{method}}
 		objects := routetable.Objects{Routes: []*routetable.Route{route}, ProgramOf: func(routetable.ID) string { return c.program }}
 		table := new(routetable.Table).Recompile(objects, crdt.Stamp{}, "")
-		if got := s.feature.Lacks(table.Rules()); (len(got) == 0) != (c.want == "") || (len(got) > 0 && !strings.Contains(got[0].Detail, c.want)) {
+		if got := s.feature.Lacks(table.CompiledRoutes()); (len(got) == 0) != (c.want == "") || (len(got) > 0 && !strings.Contains(got[0].Detail, c.want)) {
 			t.Errorf("%+v: got %+v", c, got)
 		}
 	}

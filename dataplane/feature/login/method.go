@@ -42,7 +42,7 @@ type method struct {
 	jar   jar
 }
 
-func (f *feature) newMethod(rule *routetable.Rule, spec *routetable.Login) *method {
+func (f *feature) newMethod(rule *routetable.CompiledRoute, spec *routetable.Login) *method {
 	rules := credentials.ClaimRules{
 		Require:              spec.Require,
 		EmailDomains:         spec.EmailDomains,
@@ -236,7 +236,7 @@ func (m *method) askForLogin(x *exchange.Exchange) *filter.AuthError {
 		Error: problem.Error{
 			Code:   problem.Unauthenticated,
 			Detail: "The route requires a login. Open the page in a browser to log in.",
-			Fields: x.Rule.Auth.MissingChallenge,
+			Fields: x.Route.Auth.MissingChallenge,
 		},
 	}
 }

@@ -51,16 +51,16 @@ func link(address, text string) string {
 // the address at which a login starts. The route's error_pages usually take precedence.
 func (f *feature) errorBody(x *exchange.Exchange) *filter.Response {
 	e := *x.Result.Problem
-	if x.Rule == nil || usesOwnPage(x, &e) {
+	if x.Route == nil || usesOwnPage(x, &e) {
 		return nil
 	}
-	if !slices.ContainsFunc(x.Rule.Rule.Auth, func(a routetable.Auth) bool { return a.Login != nil }) {
+	if !slices.ContainsFunc(x.Route.CompiledRoute.Auth, func(a routetable.Auth) bool { return a.Login != nil }) {
 		return nil
 	}
 	title := "The login failed"
 	refusesTenant := e.Code == problem.TenantSuspended || e.Code == problem.PlanNotAllowed
 	switch {
-	case e.Code == problem.Denied, refusesTenant && x.Rule.Spec.HasTenantClaim() && filter.WantsPage(x):
+	case e.Code == problem.Denied, refusesTenant && x.Route.Spec.HasTenantClaim() && filter.WantsPage(x):
 		title = "Access denied"
 	case e.StatusCode() == http.StatusUnauthorized:
 		title = "You are not logged in"
@@ -68,7 +68,7 @@ func (f *feature) errorBody(x *exchange.Exchange) *filter.Response {
 		return nil
 	}
 	if e.LoginURL == "" {
-		e.LoginURL = f.loginLink(x, x.Rule.Name, currentPage(x))
+		e.LoginURL = f.loginLink(x, x.Route.Name, currentPage(x))
 	}
 	if !filter.WantsPage(x) {
 		return &filter.Response{

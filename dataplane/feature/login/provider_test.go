@@ -84,7 +84,7 @@ func TestARouteCanNameADiscoveryURLAndItsCA(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "ca.pem")
 	s.apply(wikiWith(discovery + ", ca: " + file))
-	if got := s.feature.Lacks(s.Table.Rules()); len(got) != 1 || got[0].Field != "auth.login.ca" {
+	if got := s.feature.Lacks(s.Table.CompiledRoutes()); len(got) != 1 || got[0].Field != "auth.login.ca" {
 		t.Errorf("a missing file is reported as %+v", got)
 	}
 	s.apply("")

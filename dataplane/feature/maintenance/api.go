@@ -71,13 +71,13 @@ func (a *adminAPI) on(r *http.Request, caller string, decode func(any) error) (a
 	result := a.confirmAll(r.Context(), change{host, a.store.values.Version(host)})
 	result.Maintenance = newEntry(host, content, 0).shown
 	if t := a.table.Load(); t != nil {
-		result.Warnings = warningsFor(host, t.Rules())
+		result.Warnings = warningsFor(host, t.CompiledRoutes())
 	}
 	return result, nil
 }
 
 // warningsFor says why the maintenance of a host may not have the effect that the operator expects.
-func warningsFor(host string, rules []*routetable.Rule) []string {
+func warningsFor(host string, rules []*routetable.CompiledRoute) []string {
 	var hasHTTP bool
 	var tcp []string
 	for _, r := range rules {

@@ -80,7 +80,7 @@ func (s *store) explain(host, _ []byte, client netip.Addr) string {
 }
 
 // diverts reports whether intercept can change the traffic of a rule, or the traffic without a route if rule is nil.
-func (s *store) diverts(rule *routetable.Rule) bool {
+func (s *store) diverts(rule *routetable.CompiledRoute) bool {
 	return slices.ContainsFunc(s.index.Load().hosts, func(host string) bool {
 		return rule == nil || affects(host, rule.Spec)
 	})

@@ -164,8 +164,8 @@ func TestTheLargestPageReachesAnotherNode(t *testing.T) {
 
 func TestMaintenanceDivertsOnlyTheTrafficOfItsHosts(t *testing.T) {
 	n := newNode(t)
-	shop := &routetable.Rule{Spec: &routetable.Route{Hosts: []string{"*.example.com"}}}
-	blog := &routetable.Rule{Spec: &routetable.Route{Hosts: []string{"blog.example.org"}}}
+	shop := &routetable.CompiledRoute{Spec: &routetable.Route{Hosts: []string{"*.example.com"}}}
+	blog := &routetable.CompiledRoute{Spec: &routetable.Route{Hosts: []string{"blog.example.org"}}}
 	if n.Diverts(shop) || n.Diverts(nil) {
 		t.Error("traffic is diverted although no host is in maintenance mode")
 	}

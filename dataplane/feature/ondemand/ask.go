@@ -154,7 +154,7 @@ func (s *Starter) want(upstream string) (answer, error) {
 
 // find returns how an upstream is started, or nil. An upstream that has on_demand only in the table on trial is started
 // too. It is not stopped before the trial is promoted, since the current table may rely on the same service.
-func (s *Starter) find(upstream string) *routetable.OnDemandRule {
+func (s *Starter) find(upstream string) *routetable.CompiledOnDemand {
 	return cmp.Or(ruleOf(s.cfg.Table(), upstream), ruleOf(s.cfg.OnTrial(), upstream))
 }
 

@@ -18,13 +18,13 @@ const (
 )
 
 // stop runs one round at the responsible node: it stops the upstream if it runs and no node uses it.
-func (s *Starter) stop(ctx context.Context, upstream string, d *routetable.OnDemandRule) {
+func (s *Starter) stop(ctx context.Context, upstream string, d *routetable.CompiledOnDemand) {
 	pause := s.stopIfIdle(ctx, upstream, d)
 	s.updateStop(upstream, func(st *stop) { st.endRound(time.Now().Add(pause)) })
 }
 
 // stopIfIdle does the work of a round, and returns the time until the next round.
-func (s *Starter) stopIfIdle(ctx context.Context, upstream string, d *routetable.OnDemandRule) time.Duration {
+func (s *Starter) stopIfIdle(ctx context.Context, upstream string, d *routetable.CompiledOnDemand) time.Duration {
 	retry := min(d.Idle, askUseAgain)
 	look := min(d.Idle/2, lookAgain)
 	var runsAgain bool
@@ -80,7 +80,7 @@ func (s *Starter) holdEverywhere(ctx context.Context, upstream string, idle time
 }
 
 // callStop records the stop, calls the URL, and waits until the service has gone.
-func (s *Starter) callStop(ctx context.Context, upstream string, d *routetable.OnDemandRule, r record) error {
+func (s *Starter) callStop(ctx context.Context, upstream string, d *routetable.CompiledOnDemand, r record) error {
 	s.records.write(upstream, r)
 	s.records.save()
 	s.cfg.Log.Info().Str("upstream", upstream).Dur("for_ms", d.Idle).Msg("stopping an upstream that nobody uses")

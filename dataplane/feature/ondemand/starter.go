@@ -97,7 +97,7 @@ func NewStarter(cfg Config) *Starter {
 // tableChanged applies the records to the on-demand upstreams of a new table, and forgets the upstreams that only
 // the previous table had. previous may be nil.
 func (s *Starter) tableChanged(previous *routetable.Table) {
-	for _, service := range s.cfg.Table().Services() {
+	for _, service := range s.cfg.Table().CompiledUpstreams() {
 		if service.OnDemand != nil {
 			s.holds.follow(service.Name, s.records.find(service.Name))
 		}
@@ -105,7 +105,7 @@ func (s *Starter) tableChanged(previous *routetable.Table) {
 	if previous == nil {
 		return
 	}
-	for _, service := range previous.Services() {
+	for _, service := range previous.CompiledUpstreams() {
 		if service.OnDemand != nil && ruleOf(s.cfg.Table(), service.Name) == nil {
 			s.records.Delete(service.Name)
 			s.records.file.Touch()
@@ -149,11 +149,11 @@ func (s *Starter) Run(ctx context.Context) {
 }
 
 // ruleOf returns the on_demand of an upstream in a table, or nil. table may be nil.
-func ruleOf(table *routetable.Table, upstream string) *routetable.OnDemandRule {
+func ruleOf(table *routetable.Table, upstream string) *routetable.CompiledOnDemand {
 	if table == nil {
 		return nil
 	}
-	if service := table.Service(upstream); service != nil {
+	if service := table.CompiledUpstream(upstream); service != nil {
 		return service.OnDemand
 	}
 	return nil

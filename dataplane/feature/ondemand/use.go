@@ -12,8 +12,8 @@ import (
 )
 
 // stoppable returns the upstreams that are stopped when nobody uses them.
-func (s *Starter) stoppable() (all []*routetable.Service) {
-	for _, service := range s.cfg.Table().Services() {
+func (s *Starter) stoppable() (all []*routetable.CompiledUpstream) {
+	for _, service := range s.cfg.Table().CompiledUpstreams() {
 		if d := service.OnDemand; d != nil && d.Stop != "" {
 			all = append(all, service)
 		}

@@ -30,7 +30,7 @@ func New(host *feature.Host) feature.Feature {
 	})
 	return feature.Feature{
 		Name: "rate_limits",
-		Build: func(rule *routetable.Rule) (feature.Filter, error) {
+		Build: func(rule *routetable.CompiledRoute) (feature.Filter, error) {
 			if !rule.RateLimits {
 				return nil, nil
 			}
@@ -76,27 +76,31 @@ func Answer(x *exchange.Exchange, limiter feature.Limiter, draining bool) (respo
 type descriptorLimit struct {
 	*live.Limit // nil if no limit applies
 	key         quota.Key
-	ask         quota.Ask // zero unless the limit has a rate
+	ask         quota.Cost // zero unless the limit has a rate
 	decision    quota.Decision
 }
 
 // decideCall returns the status of each descriptor, and the Retry-After header of a rejected call. As
 // in Envoy's own service, each descriptor is counted, whatever the decision on the others is.
-func decideCall(x *exchange.Exchange, limiter feature.Limiter, request *Request) (statuses []Status, retryAfter string) {
+func decideCall(
+	x *exchange.Exchange,
+	limiter feature.Limiter,
+	request *Request,
+) (statuses []Status, retryAfter string) {
 	limits := findLimits(x, limiter, request)
 	// All limits are asked before any wait, so that their home nodes are asked at the same time.
 	for i := range limits {
 		if l := &limits[i]; l.Limit != nil && len(l.Quotas) > 0 {
-			l.ask = quota.Ask{
+			l.ask = quota.Cost{
 				Limit:  l.Quotas[0],
 				Key:    l.key,
-				Cost:   request.Cost(&request.Descriptors[i]),
+				Amount: request.Cost(&request.Descriptors[i]),
 				Charge: quota.ChargeCall,
 			}
 			if request.Descriptors[i].HasOwnCost() {
 				l.ask.Charge = quota.ChargeCallAlways
 			}
-			l.decision = limiter.Take([]quota.Ask{l.ask})
+			l.decision = limiter.Take([]quota.Cost{l.ask})
 			if l.decision.First {
 				limiter.Name(l.key, request.Descriptors[i].String())
 			}
@@ -111,7 +115,7 @@ func decideCall(x *exchange.Exchange, limiter feature.Limiter, request *Request)
 			l.decision = limiter.Wait(l.decision.Ticket, func() bool { return false })
 		}
 		if l.isCharged() {
-			billing.Add(limiter, &l.ask, l.ask.Cost)
+			billing.Add(limiter, &l.ask, l.ask.Amount)
 		}
 		statuses[i] = l.status()
 		if statuses[i].Over && !l.Blocked && l.decision.RetryAfter >= longest.RetryAfter {
@@ -131,7 +135,7 @@ func findLimits(x *exchange.Exchange, limiter feature.Limiter, request *Request)
 	subject := x.Scratch.LimitSubject // the buffer is not stored back, because a value can have megabytes
 	for i := range limits {
 		l := &limits[i]
-		l.Limit, subject = x.Rule.Table.Descriptors.Find(request.Domain, request.Descriptors[i].Entries, subject[:0])
+		l.Limit, subject = x.Route.Table.Descriptors.Find(request.Domain, request.Descriptors[i].Entries, subject[:0])
 		if l.Limit == nil {
 			continue
 		}
@@ -153,7 +157,7 @@ func findLimits(x *exchange.Exchange, limiter feature.Limiter, request *Request)
 // isCharged reports whether the cost counts. A rejected call counts too unless it is an ordinary request, because it
 // may report work that is done.
 func (l *descriptorLimit) isCharged() bool {
-	isOrdinary := l.ask.Charge == quota.ChargeCall && l.ask.Cost == 1
+	isOrdinary := l.ask.Charge == quota.ChargeCall && l.ask.Amount == 1
 	return l.ask.Limit != nil && (l.decision.Verdict == quota.Allow || !isOrdinary)
 }
 

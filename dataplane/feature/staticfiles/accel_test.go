@@ -171,7 +171,7 @@ func TestTheDirectoryOfAccelRedirectMustBeAvailableBelowTheRoot(t *testing.T) {
 	g, root := startAccel(t, "")
 	for dir, want := range map[string]string{t.TempDir(): "--files-root", root + "/missing": "does not exist"} {
 		table := g.Compile(`routes: {name: a, upstream: "${SERVICE}", accel_redirect: {path_prefix: /_protected, dir: "` + dir + `"}}`)
-		mistakes := g.Feature("files").Lacks(table.Rules())
+		mistakes := g.Feature("files").Lacks(table.CompiledRoutes())
 		if len(mistakes) != 1 || mistakes[0].Warning || mistakes[0].Field != "accel_redirect.dir" || !strings.Contains(mistakes[0].Detail, want) {
 			t.Errorf("%s: got %+v, want an error with %q", dir, mistakes, want)
 		}

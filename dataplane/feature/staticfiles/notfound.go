@@ -18,10 +18,10 @@ var errPageTooLarge = errors.New("the page is larger than 1 MiB")
 // notFoundPage implements filter.Feature.ErrorBody. The response remains an error of the gateway, so no cache stores
 // it. If the page cannot be read, the client gets the usual body, and the watcher reports the cause.
 func (f *feature) notFoundPage(x *exchange.Exchange) *filter.Response {
-	if x.Result.Problem.Code != problem.FileNotFound || x.Rule == nil || x.ErrorPage(x.Result.Problem) != nil {
+	if x.Result.Problem.Code != problem.FileNotFound || x.Route == nil || x.ErrorPage(x.Result.Problem) != nil {
 		return nil
 	}
-	spec := x.Rule.Spec.Files
+	spec := x.Route.Spec.Files
 	if spec == nil || spec.NotFound == "" {
 		return nil
 	}

@@ -44,7 +44,7 @@ type site struct {
 	private   bool     // shared caches must not store the responses
 }
 
-func newSite(rule *routetable.Rule, from source) *site {
+func newSite(rule *routetable.CompiledRoute, from source) *site {
 	spec := rule.Spec.Files
 	s := &site{
 		source:   from,

@@ -73,7 +73,7 @@ type feature struct {
 	pageLookups chan struct{} // like source.lookups, for the not_found pages of all routes
 }
 
-func (f *feature) build(rule *routetable.Rule) (filter.Filter, error) {
+func (f *feature) build(rule *routetable.CompiledRoute) (filter.Filter, error) {
 	var own filter.Filter
 	if spec := rule.Spec.Files; spec != nil {
 		if !f.roots.Contain(spec.Dir) {

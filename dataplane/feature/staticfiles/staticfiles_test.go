@@ -289,7 +289,7 @@ func TestANodeReportsWhatItCannotServe(t *testing.T) {
 		{routetable.Files{Dir: filepath.Dir(root)}, "not in or below the node's --files-root", false},
 	} {
 		table, _ := routetable.Compile(&routetable.Spec{Routes: []routetable.Route{route("/static", tt.files)}})
-		got := staticfiles.New(&feature.Host{}, []string{root}).Lacks(table.Rules())
+		got := staticfiles.New(&feature.Host{}, []string{root}).Lacks(table.CompiledRoutes())
 		if len(got) != 1 || !strings.Contains(got[0].Detail, tt.want) || got[0].Warning != tt.warning {
 			t.Errorf("%+v: got %+v, want %q", tt.files, got, tt.want)
 		}
@@ -308,7 +308,7 @@ func TestADirectoryThatDisappearsIsReportedUntilItReturns(t *testing.T) {
 		expect := func(want string) {
 			time.Sleep(time.Minute)
 			synctest.Wait()
-			if got := feature.Missing(table.Rules()[0]); got != want {
+			if got := feature.Missing(table.CompiledRoutes()[0]); got != want {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		}

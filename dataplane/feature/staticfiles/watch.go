@@ -37,7 +37,9 @@ func (w *watcher) prepare(table, _ *routetable.Table) {
 	}
 }
 
-func (w *watcher) missing(rule *routetable.Rule) string { return (*w.problems.Load())[rule.Name] }
+func (w *watcher) missing(rule *routetable.CompiledRoute) string {
+	return (*w.problems.Load())[rule.Name]
+}
 
 func (w *watcher) run(ctx context.Context) {
 	var again <-chan time.Time // nil while no route serves files
@@ -59,7 +61,7 @@ func (w *watcher) run(ctx context.Context) {
 func (w *watcher) check() (inUse bool) {
 	before := *w.problems.Load()
 	now := map[string]string{}
-	for _, rule := range w.table.Load().Rules() {
+	for _, rule := range w.table.Load().CompiledRoutes() {
 		if rule.Spec.Files == nil && rule.Spec.AccelRedirect == nil {
 			continue
 		}

@@ -42,14 +42,14 @@ type Tally struct {
 	WebStatus        grpc.Status // the status of a call that was translated from gRPC-Web
 	WebDeadline      time.Time   // the deadline of such a call, which the service enforces; zero if it has none
 
-	ask [1]quota.Ask
+	ask [1]quota.Cost
 }
 
 // Entry is a limit that has admitted a request, and awaits its status.
 type Entry struct {
 	// Ask has the key from the time of admission, because the month or the plan may change. Its Charge is ChargeBack if
 	// the request has been charged already, and otherwise ChargeAlways.
-	Ask      quota.Ask
+	Ask      quota.Cost
 	Key      []routetable.KeyPart
 	Statuses *Statuses
 	Shadow   bool
@@ -65,7 +65,7 @@ func (t *Tally) Reset() {
 }
 
 // Single returns a list of one ask with the given charge, without allocating. The list is valid until the next call.
-func (t *Tally) Single(ask quota.Ask, charge quota.Charge) []quota.Ask {
+func (t *Tally) Single(ask quota.Cost, charge quota.Charge) []quota.Cost {
 	ask.Charge = charge
 	t.ask[0] = ask
 	return t.ask[:]

@@ -15,7 +15,7 @@ func (a *Access) Admit(x *exchange.Exchange) bool {
 	if !isAdmitted || x.Preflight {
 		return isAdmitted
 	}
-	if _, ok := x.Rule.TargetFor(x.Tenant); !ok {
+	if _, ok := x.Route.TargetFor(x.Tenant); !ok {
 		return x.Result.Reject(problem.Error{
 			Code:   problem.NoUpstreamForTenant,
 			Detail: "The route has no upstream for this tenant.",
@@ -25,7 +25,7 @@ func (a *Access) Admit(x *exchange.Exchange) bool {
 }
 
 func (a *Access) checkRequest(x *exchange.Exchange) bool {
-	r := x.Rule
+	r := x.Route
 	tenantFromHeader(x)
 	switch {
 	case !a.Load.HasCapacity(x):
@@ -56,12 +56,12 @@ func (a *Access) checkRequest(x *exchange.Exchange) bool {
 
 // tenantRefusal returns the error for a request whose tenant may not use the route.
 func tenantRefusal(x *exchange.Exchange) (refusal problem.Error, isRefused bool) {
-	switch t := x.TenantRule(); {
+	switch t := x.CompiledTenant(); {
 	case t != nil && t.Suspended:
 		return problem.Error{Code: problem.TenantSuspended, Detail: "The tenant is suspended."}, true
-	case x.Rule.AdmitsTenant(t):
+	case x.Route.AdmitsTenant(t):
 		return problem.Error{}, false
-	case len(x.Rule.Plans) > 0:
+	case len(x.Route.Plans) > 0:
 		return problem.Error{Code: problem.PlanNotAllowed, Detail: "The route is not open to this plan."}, true
 	}
 	return problem.Error{Code: problem.Denied, Detail: "The route is not open to this tenant."}, true

@@ -40,9 +40,9 @@ type Authentication struct {
 // values of copy_headers are ignored, even if no auth service was asked.
 func (an *Authentication) authenticate(x *exchange.Exchange, access *Access) bool {
 	admitting, accepted := an.checkMethods(x, access)
-	x.AuthHeaders = x.Rule.Auth.CopiedHeaders
+	x.AuthHeaders = x.Route.Auth.CopiedHeaders
 	x.Authenticated = accepted && !x.Preflight
-	if x.Authenticated && len(x.Rule.Auth.Methods) > 1 && !x.Rule.Auth.NeedsAll {
+	if x.Authenticated && len(x.Route.Auth.Methods) > 1 && !x.Route.Auth.NeedsAll {
 		access.removeUnverified(x, admitting)
 	}
 	if accepted && (x.APIKey.Expired || x.Tenant == nil || !x.Tenant.IsStored()) {
@@ -54,7 +54,7 @@ func (an *Authentication) authenticate(x *exchange.Exchange, access *Access) boo
 // checkMethods reports whether the rule's methods accept a request. admitting is the position of the method that has
 // accepted it, if one was needed.
 func (an *Authentication) checkMethods(x *exchange.Exchange, access *Access) (admitting int, accepted bool) {
-	a := x.Rule.Auth
+	a := x.Route.Auth
 	if x.Preflight {
 		return 0, true // browsers never send credentials with them (Fetch, section 4.8)
 	}
@@ -62,7 +62,7 @@ func (an *Authentication) checkMethods(x *exchange.Exchange, access *Access) (ad
 		an.tenantFromCert(x)
 		return 0, true
 	}
-	needsOneTenant := a.NeedsAll && x.Rule.Spec.HasTenantClaim()
+	needsOneTenant := a.NeedsAll && x.Route.Spec.HasTenantClaim()
 	if needsOneTenant {
 		x.Tenant = nil // the header of a trusted proxy is no credential
 	}
@@ -173,7 +173,7 @@ func missingCredentials(x *exchange.Exchange) *authError {
 		problem.Error{
 			Code:   problem.Unauthenticated,
 			Detail: "The route requires credentials.",
-			Fields: x.Rule.Auth.MissingChallenge,
+			Fields: x.Route.Auth.MissingChallenge,
 		},
 		feature.NoCredentials,
 	}
@@ -182,7 +182,7 @@ func missingCredentials(x *exchange.Exchange) *authError {
 // invalidCredentials is the error for a request with wrong credentials.
 func invalidCredentials(x *exchange.Exchange, detail string) *authError {
 	return &authError{
-		problem.Error{Code: problem.Unauthenticated, Detail: detail, Fields: x.Rule.Auth.InvalidChallenge},
+		problem.Error{Code: problem.Unauthenticated, Detail: detail, Fields: x.Route.Auth.InvalidChallenge},
 		feature.BadCredentials,
 	}
 }
@@ -209,7 +209,7 @@ func checkAPIKey(x *exchange.Exchange, method *routetable.APIKey) *authError {
 	case count > 1:
 		return invalidCredentials(x, "The request has more than one API key.")
 	}
-	t, label := x.Rule.Table.IdentifyAPIKey(x.Rule.Rule, method.Header, key)
+	t, label := x.Route.Table.IdentifyAPIKey(x.Route.CompiledRoute, method.Header, key)
 	if t != nil || label.Expired {
 		x.APIKey = label
 	}

@@ -12,7 +12,7 @@ func (checker *Limits) keyOf(x *exchange.Exchange, l *live.Limit, q *quota.Limit
 	if !q.Monthly {
 		return checker.Limiter.Key(q, subject)
 	}
-	return billing.Key(checker.Limiter, x.TenantRule().BillingDayFor(l.Key), q, subject)
+	return billing.Key(checker.Limiter, x.CompiledTenant().BillingDayFor(l.Key), q, subject)
 }
 
 // endWithPeriod returns d with the times of the tenant's billing period, if a monthly quota has made the decision.
@@ -22,7 +22,7 @@ func (checker *Limits) endWithPeriod(x *exchange.Exchange, d quota.Decision) quo
 	}
 	for l := range x.Limits {
 		if l.Name == d.Limit.Name {
-			billing.EndWithPeriod(checker.Limiter, x.TenantRule().BillingDayFor(l.Key), &d)
+			billing.EndWithPeriod(checker.Limiter, x.CompiledTenant().BillingDayFor(l.Key), &d)
 		}
 	}
 	return d

@@ -107,13 +107,13 @@ func hasReachedDeadline(x *exchange.Exchange, now time.Time) bool {
 
 // countAdmitted counts a request at the monthly quotas that count every status. It notes which of the other charged
 // asks may have to be refunded.
-func (checker *Limits) countAdmitted(x *exchange.Exchange, charged []quota.Ask) {
+func (checker *Limits) countAdmitted(x *exchange.Exchange, charged []quota.Cost) {
 	for l := range x.Limits {
 		rate := l.Quotas[0]
 		if l.Count == nil && !rate.Monthly {
 			continue
 		}
-		switch i := slices.IndexFunc(charged, func(a quota.Ask) bool { return a.Limit == rate }); {
+		switch i := slices.IndexFunc(charged, func(a quota.Cost) bool { return a.Limit == rate }); {
 		case i < 0:
 		case l.Count == nil:
 			billing.Add(checker.Limiter, &charged[i], 1)
@@ -124,7 +124,7 @@ func (checker *Limits) countAdmitted(x *exchange.Exchange, charged []quota.Ask) 
 }
 
 // awaitStatus adds an entry to the tally. The result is valid until the next call.
-func awaitStatus(x *exchange.Exchange, l *live.Limit, ask quota.Ask, then quota.Charge) *statuscount.Entry {
+func awaitStatus(x *exchange.Exchange, l *live.Limit, ask quota.Cost, then quota.Charge) *statuscount.Entry {
 	ask.Charge = then
 	tally := &x.Scratch.Tally
 	tally.Open = append(tally.Open, statuscount.Entry{Ask: ask, Key: l.Key, Statuses: l.Count, Shadow: l.Shadow})
@@ -137,7 +137,7 @@ func (checker *Limits) checkGuesses(x *exchange.Exchange) bool {
 	if x.Preflight {
 		return true
 	}
-	for _, l := range x.Rule.GuessLimits {
+	for _, l := range x.Route.GuessLimits {
 		if l.Shadow {
 			checker.lookAtShadow(x, l)
 			continue
@@ -161,7 +161,7 @@ func (checker *Limits) checkGuesses(x *exchange.Exchange) bool {
 
 // look decides whether a token is left, without using it. The node's own knowledge is enough to admit a request. To
 // reject it, the node tries to get a token, because it does not know what has been refilled or reset.
-func (checker *Limits) look(x *exchange.Exchange, ask quota.Ask) quota.Decision {
+func (checker *Limits) look(x *exchange.Exchange, ask quota.Cost) quota.Decision {
 	tally := &x.Scratch.Tally
 	d := checker.Limiter.Take(tally.Single(ask, quota.ChargeNothing))
 	if d.Verdict == quota.Allow {
@@ -185,9 +185,9 @@ func (checker *Limits) lookAtShadow(x *exchange.Exchange, l *live.Limit) {
 }
 
 // rateAsk returns the ask for a limit that has only a rate.
-func (checker *Limits) rateAsk(x *exchange.Exchange, l *live.Limit) quota.Ask {
+func (checker *Limits) rateAsk(x *exchange.Exchange, l *live.Limit) quota.Cost {
 	x.Scratch.LimitSubject = x.AppendLimitSubject(x.Scratch.LimitSubject[:0], l.Key)
-	return quota.Ask{Limit: l.Quotas[0], Key: checker.keyOf(x, l, l.Quotas[0], x.Scratch.LimitSubject)}
+	return quota.Cost{Limit: l.Quotas[0], Key: checker.keyOf(x, l, l.Quotas[0], x.Scratch.LimitSubject)}
 }
 
 // settleGuess charges a request that authentication has rejected. It returns when the key's home has counted the

@@ -26,10 +26,10 @@ type limiter struct {
 func (l *limiter) Configure(all []*quota.Limit)                  { l.engine.Configure(0, all) }
 func (l *limiter) Key(of *quota.Limit, subject []byte) quota.Key { return l.secret.Key(of, subject) }
 func (l *limiter) Name(quota.Key, string)                        {}
-func (l *limiter) Release(asks []quota.Ask)                      { l.engine.Release(asks) }
+func (l *limiter) Release(asks []quota.Cost)                     { l.engine.Release(asks) }
 func (l *limiter) Wait(quota.Ticket, func() bool) quota.Decision { panic("a request has to wait") }
 
-func (l *limiter) Take(asks []quota.Ask) quota.Decision {
+func (l *limiter) Take(asks []quota.Cost) quota.Decision {
 	d := l.engine.Take(0, asks)
 	d.EndWithMonth(time.Date(2030, time.April, 21, 0, 0, 0, 0, time.UTC))
 	return d

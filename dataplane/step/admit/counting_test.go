@@ -22,8 +22,8 @@ type counter struct {
 }
 
 func (c *counter) Configure([]*quota.Limit)                        {}
-func (c *counter) Release([]quota.Ask)                             {}
-func (c *counter) Take(asks []quota.Ask) quota.Decision            { return quota.Decision{Limit: asks[0].Limit} }
+func (c *counter) Release([]quota.Cost)                            {}
+func (c *counter) Take(asks []quota.Cost) quota.Decision           { return quota.Decision{Limit: asks[0].Limit} }
 func (c *counter) Count(_ *quota.Limit, _ quota.Key, amount int64) { c.sum.Add(amount) }
 func (c *counter) CountsInAdvance() bool                           { return c.inAdvance }
 

@@ -94,7 +94,7 @@ func startPlatform(t *testing.T, routes string, changes ...func(*platform, *data
 func (p *platform) store(name, plan string, isSuspended bool) {
 	rule, _ := routetable.NewStoredTenant(name, "1", plan, "")
 	rule.Suspended = isSuspended
-	p.tenants.Store(name, &live.Tenant{TenantRule: &rule})
+	p.tenants.Store(name, &live.Tenant{CompiledTenant: &rule})
 }
 
 func (p *platform) ByName(name string) *live.Tenant {

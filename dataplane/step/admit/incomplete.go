@@ -9,7 +9,7 @@ import (
 // stored tenants. That includes a key that the node has, because its tenant's suspension may arrive later.
 func (a *Access) authenticate(x *exchange.Exchange) bool {
 	accepted := a.Authn.authenticate(x, a)
-	if len(x.Rule.Plans) == 0 || !a.isIncomplete() {
+	if len(x.Route.Plans) == 0 || !a.isIncomplete() {
 		return accepted
 	}
 	needsNoStore := accepted && (x.Tenant == nil || !x.Tenant.IsStored())
@@ -23,8 +23,8 @@ func (a *Access) isIncomplete() bool { return a.IsIncomplete != nil && a.IsIncom
 
 // hasKeyOutsideTable reports whether a request has an API key that the route table lacks.
 func hasKeyOutsideTable(x *exchange.Exchange) bool {
-	for i := range x.Rule.Auth.Methods {
-		method := x.Rule.Auth.Methods[i].APIKey
+	for i := range x.Route.Auth.Methods {
+		method := x.Route.Auth.Methods[i].APIKey
 		if method == nil {
 			continue
 		}
@@ -32,7 +32,7 @@ func hasKeyOutsideTable(x *exchange.Exchange) bool {
 		if count != 1 {
 			continue
 		}
-		if t := x.Rule.Table.TenantByAPIKey(x.Rule.Rule, method.Header, key); t == nil || t.IsStored() {
+		if t := x.Route.Table.TenantByAPIKey(x.Route.CompiledRoute, method.Header, key); t == nil || t.IsStored() {
 			return true
 		}
 	}

@@ -17,13 +17,13 @@ type Limiter interface {
 	Name(k quota.Key, subject string)
 	// Take counts one request against all of asks, and returns the decision. It does not keep the
 	// slice.
-	Take(asks []quota.Ask) quota.Decision
+	Take(asks []quota.Cost) quota.Decision
 	// Wait returns the decision on a request that Take has delayed. It returns after about half a
 	// second at most, for a queue after its wait, or as soon as gone reports that the client has disconnected.
 	// A request that has both regional and other limits can get the verdict Wait once more, with a new ticket.
 	Wait(t quota.Ticket, gone func() bool) quota.Decision
 	// Release frees the concurrency slots of an allowed request.
-	Release(asks []quota.Ask)
+	Release(asks []quota.Cost)
 }
 
 // Limits applies the limits of the table to requests.
@@ -37,7 +37,7 @@ func (checker *Limits) Check(x *exchange.Exchange) bool {
 	if x.Preflight {
 		return true
 	}
-	if len(x.Rule.Limits) == 0 && (x.Tenant == nil || x.Tenant.Limit == nil) {
+	if len(x.Route.Limits) == 0 && (x.Tenant == nil || x.Tenant.Limit == nil) {
 		checker.countShadows(x)
 		return true
 	}
@@ -87,13 +87,13 @@ func (checker *Limits) Release(x *exchange.Exchange) {
 }
 
 // asks returns the limits that apply to the request, with its keys.
-func (checker *Limits) asks(x *exchange.Exchange) []quota.Ask {
+func (checker *Limits) asks(x *exchange.Exchange) []quota.Cost {
 	asks := x.LimitAsks[:0]
 	for l := range x.Limits {
 		subject := x.AppendLimitSubject(x.Scratch.LimitSubject[:0], l.Key)
 		x.Scratch.LimitSubject = subject
 		for _, q := range l.Quotas {
-			asks = append(asks, quota.Ask{Limit: q, Key: checker.keyOf(x, l, q, subject)})
+			asks = append(asks, quota.Cost{Limit: q, Key: checker.keyOf(x, l, q, subject)})
 		}
 	}
 	return asks
@@ -113,7 +113,7 @@ func countDecision(x *exchange.Exchange) {
 }
 
 // labelKeys stores the readable names of the request's keys in the limiter.
-func (checker *Limits) labelKeys(x *exchange.Exchange, asks []quota.Ask) {
+func (checker *Limits) labelKeys(x *exchange.Exchange, asks []quota.Cost) {
 	i := 0
 	for l := range x.Limits {
 		name := x.LimitSubjectName(l.Key)

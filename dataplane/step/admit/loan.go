@@ -15,22 +15,22 @@ const longestWaitForHome = 500 * time.Millisecond
 // Loan lends the concurrency slots of a request to its subrequests, to one subrequest at a time. The request does no
 // work of its own while it waits for them. Without the loan, requests could hold all slots that their subrequests need.
 type Loan struct {
-	slots    []quota.Ask
+	slots    []quota.Cost
 	taken    chan struct{} // has a value while a subrequest uses the slots
 	returned chan struct{} // wakes a subrequest that waits in the queue of a limit
 }
 
 // NewLoan returns the loan of the slots that x holds, or nil if it holds none.
 func NewLoan(x *exchange.Exchange) *Loan {
-	slots := slices.DeleteFunc(slices.Clone(x.HeldLimits), func(a quota.Ask) bool { return a.Limit.Slots == 0 })
+	slots := slices.DeleteFunc(slices.Clone(x.HeldLimits), func(a quota.Cost) bool { return a.Limit.Slots == 0 })
 	if len(slots) == 0 {
 		return nil
 	}
 	return &Loan{slots: slots, taken: make(chan struct{}, 1), returned: make(chan struct{}, 1)}
 }
 
-func (l *Loan) covers(ask quota.Ask) bool {
-	return slices.ContainsFunc(l.slots, func(held quota.Ask) bool {
+func (l *Loan) covers(ask quota.Cost) bool {
+	return slices.ContainsFunc(l.slots, func(held quota.Cost) bool {
 		return held.Key == ask.Key && held.Limit.Name == ask.Limit.Name
 	})
 }
@@ -64,7 +64,7 @@ func (b *Borrower) tryBorrow() bool {
 }
 
 // take decides on a request, waiting if necessary. It returns the asks that were counted, which leave out borrowed slots.
-func (checker *Limits) take(x *exchange.Exchange, asks []quota.Ask) (quota.Decision, []quota.Ask) {
+func (checker *Limits) take(x *exchange.Exchange, asks []quota.Cost) (quota.Decision, []quota.Cost) {
 	if sub, ok := x.Downstream.(interface{ borrower() *Borrower }); ok {
 		if b := sub.borrower(); b.Loan != nil && slices.ContainsFunc(asks, b.Loan.covers) {
 			return checker.takeOrBorrow(x, asks, b)
@@ -73,7 +73,7 @@ func (checker *Limits) take(x *exchange.Exchange, asks []quota.Ask) (quota.Decis
 	return checker.takeOwn(x, asks), asks
 }
 
-func (checker *Limits) takeOwn(x *exchange.Exchange, asks []quota.Ask) quota.Decision {
+func (checker *Limits) takeOwn(x *exchange.Exchange, asks []quota.Cost) quota.Decision {
 	d := checker.Limiter.Take(asks)
 	for d.Verdict == quota.Wait {
 		began := time.Now()
@@ -99,7 +99,11 @@ func noteWait(x *exchange.Exchange, delaying *quota.Limit, began time.Time, outc
 
 // takeOrBorrow is take for a subrequest that needs slots which its parent holds. If a sibling is using those, the
 // subrequest gets slots of its own or waits for the sibling, whichever is sooner.
-func (checker *Limits) takeOrBorrow(x *exchange.Exchange, asks []quota.Ask, b *Borrower) (quota.Decision, []quota.Ask) {
+func (checker *Limits) takeOrBorrow(
+	x *exchange.Exchange,
+	asks []quota.Cost,
+	b *Borrower,
+) (quota.Decision, []quota.Cost) {
 	if !b.tryBorrow() {
 		began := time.Now()
 		d, own := checker.takeUnlessLent(x, asks, b)
@@ -119,7 +123,7 @@ func (checker *Limits) takeOrBorrow(x *exchange.Exchange, asks []quota.Ask, b *B
 // takeUnlessLent returns true with the decision on all asks, or false after it has borrowed the parent's slots.
 func (checker *Limits) takeUnlessLent(
 	x *exchange.Exchange,
-	asks []quota.Ask,
+	asks []quota.Cost,
 	b *Borrower,
 ) (d quota.Decision, own bool) {
 	d = checker.Limiter.Take(asks)
@@ -129,7 +133,7 @@ func (checker *Limits) takeUnlessLent(
 		d = checker.waitOrBorrow(x, d.Ticket, b)
 		noteWait(x, delaying, began, d.Verdict)
 	}
-	isLimiting := func(held quota.Ask) bool { return held.Limit == d.Limit }
+	isLimiting := func(held quota.Cost) bool { return held.Limit == d.Limit }
 	lacksLentSlot := d.Limit != nil && slices.ContainsFunc(b.Loan.slots, isLimiting)
 	if d.Verdict == quota.Allow || isGone(x) {
 		return d, true

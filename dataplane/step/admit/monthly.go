@@ -7,7 +7,7 @@ import (
 
 // noteMonthlyQuotas looks up what is left of the monthly quotas among asks, for the RateLimit header. The decision
 // describes only the limit with the least left, which is usually a limit per second.
-func (checker *Limits) noteMonthlyQuotas(x *exchange.Exchange, asks []quota.Ask) {
+func (checker *Limits) noteMonthlyQuotas(x *exchange.Exchange, asks []quota.Cost) {
 	for i := range asks {
 		if !asks[i].Limit.Monthly {
 			continue

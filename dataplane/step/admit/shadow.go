@@ -23,10 +23,10 @@ func (checker *Limits) countShadows(x *exchange.Exchange) {
 }
 
 // countShadow counts what a shadow limit would decide. It returns the slots to release when the request has ended.
-func (checker *Limits) countShadow(x *exchange.Exchange, l *live.Limit, subject []byte) (held []quota.Ask) {
+func (checker *Limits) countShadow(x *exchange.Exchange, l *live.Limit, subject []byte) (held []quota.Cost) {
 	for _, q := range slices.Backward(l.Quotas) { // the rate last, since it may have to ask its home
-		ask := quota.Ask{Limit: q, Key: checker.keyOf(x, l, q, subject)}
-		d := checker.Limiter.Take([]quota.Ask{ask})
+		ask := quota.Cost{Limit: q, Key: checker.keyOf(x, l, q, subject)}
+		d := checker.Limiter.Take([]quota.Cost{ask})
 		if d.First {
 			checker.Limiter.Name(ask.Key, x.LimitSubjectName(l.Key))
 		}
@@ -48,7 +48,7 @@ func (checker *Limits) countShadow(x *exchange.Exchange, l *live.Limit, subject 
 }
 
 // countShadowLater counts the decision on a ticket in the background.
-func (checker *Limits) countShadowLater(l *live.Limit, ask quota.Ask, t quota.Ticket) {
+func (checker *Limits) countShadowLater(l *live.Limit, ask quota.Cost, t quota.Ticket) {
 	checker.Pending.Go(func() {
 		d := checker.Limiter.Wait(t, func() bool { return false })
 		countShadowDecision(l, d)

@@ -11,7 +11,7 @@ import (
 
 // tenantsOf returns the tenants that the route of the request recognizes.
 func tenantsOf(x *exchange.Exchange) routetable.RouteTenants {
-	return x.Rule.Table.Compiled.TenantsOf(x.Rule.Rule)
+	return x.Route.Table.Compiled.TenantsOf(x.Route.CompiledRoute)
 }
 
 // keepInRegions restricts the request to the regions of a tenant, which may be nil. Restrictions add up, so a request
@@ -29,7 +29,7 @@ func tenantFromHeader(x *exchange.Exchange) {
 		return
 	}
 	t := tenantsOf(x).ByHeader(func(name string) ([]byte, bool) {
-		if slices.Contains(x.Rule.Auth.CopiedHeaders, name) {
+		if slices.Contains(x.Route.Auth.CopiedHeaders, name) {
 			return nil, false
 		}
 		return x.Header(name)
@@ -69,7 +69,7 @@ func (an *Authentication) tenantFromCert(x *exchange.Exchange) {
 
 // tenantFromClaims sets the tenant from the verified claims of the request.
 func tenantFromClaims(x *exchange.Exchange) {
-	for _, name := range x.Rule.Table.Compiled.TenantClaims() {
+	for _, name := range x.Route.Table.Compiled.TenantClaims() {
 		for _, value := range x.Claim(name) {
 			if owner := tenantsOf(x).ByClaim(name, value); owner != nil {
 				x.SetTenant(owner)

@@ -20,7 +20,7 @@ func (a *Access) useClaimedTenant(x *exchange.Exchange, claims exchange.Claims, 
 	case a.isIncomplete(): // even a known tenant's suspension may arrive later
 		return authUnavailable("This gateway has not received the tenants yet. Try again soon.")
 	}
-	t := x.Rule.Table.StoredTenant(x.Rule.Rule, values[0])
+	t := x.Route.Table.StoredTenant(x.Route.CompiledRoute, values[0])
 	if t == nil {
 		return denied("The claim " + name + " names no stored tenant.")
 	}

@@ -19,7 +19,7 @@ import (
 // admitting is the position of the method that has admitted the request. The methods before it have rejected the
 // request, and are not asked again.
 func (a *Access) removeUnverified(x *exchange.Exchange, admitting int) {
-	methods := x.Rule.Auth.Methods
+	methods := x.Route.Auth.Methods
 	accepted := acceptedMethods{methods[admitting].Auth}
 	for i := admitting + 1; i < len(methods); i++ {
 		m := &methods[i]

@@ -88,7 +88,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 
 // endFailed ends an attempt that got no response, and reports the outcome for the endpoint. answered is its ResponseCount when
 // the attempt began.
-func (fw *Forwarder) endFailed(x *exchange.Exchange, kind failover.Kind, begun, now time.Time, answered uint64) {
+func (fw *Forwarder) endFailed(x *exchange.Exchange, kind failover.OutcomeKind, begun, now time.Time, answered uint64) {
 	fw.closeUpstream(x)
 	kind = fw.Endpoints.AdjustForPause(kind, begun)
 	if kind != failover.Abandoned && x.IsPastGRPCDeadline(now) {
@@ -122,7 +122,7 @@ func (fw *Forwarder) recordAttempt(
 		status = x.Attempt.Response.Status
 	}
 	x.Scratch.Attempts = append(x.Scratch.Attempts, telemetry.Attempt{
-		Endpoint: e.Address.URL,
+		Endpoint: e.Configured.URL,
 		Region:   e.State.Region(),
 		Outcome:  outcome,
 		Status:   status,

@@ -20,7 +20,7 @@ const (
 // needsLength reports whether the route's buffer_body applies to a request whose length is unknown. gRPC calls and
 // upgrades are never buffered, because their clients may wait for the response before they send more.
 func needsLength(x *exchange.Exchange) bool {
-	return x.Rule.BufferBody > 0 &&
+	return x.Route.BufferBody > 0 &&
 		x.Body != nil &&
 		!x.MayStaySilent() &&
 		x.Upgrade == nil
@@ -30,15 +30,15 @@ func needsLength(x *exchange.Exchange) bool {
 // or the memory budget, the endpoint gets what was read and then the rest, as a stream.
 func bufferBody(x *exchange.Exchange) *problem.Error {
 	began := time.Now()
-	limit := x.Rule.BufferBody
-	if x.Rule.MaxBody > 0 {
-		limit = min(limit, x.Rule.MaxBody)
+	limit := x.Route.BufferBody
+	if x.Route.MaxBody > 0 {
+		limit = min(limit, x.Route.MaxBody)
 	}
 	body := &bufferedBody{x: x, rest: x.Body}
 	size, err := body.fill(limit + 1)
 	x.BodyWait += time.Since(began)
 	switch {
-	case x.Rule.MaxBody > 0 && size > x.Rule.MaxBody:
+	case x.Route.MaxBody > 0 && size > x.Route.MaxBody:
 		x.Result.BytesIn = size
 		return new(problem.BodyTooLarge())
 	case err == nil:
@@ -76,14 +76,14 @@ func (b *bufferedBody) peek(limit int64) [][]byte {
 	if x.Body == nil || x.MayStaySilent() || x.Upgrade != nil {
 		return [][]byte{x.Buffered}
 	}
-	if x.Rule.MaxBody > 0 {
-		limit = min(limit-1, x.Rule.MaxBody) + 1 // one more byte shows whether the body ends at max_body
+	if x.Route.MaxBody > 0 {
+		limit = min(limit-1, x.Route.MaxBody) + 1 // one more byte shows whether the body ends at max_body
 	}
 	began := time.Now()
 	size, err := b.fill(limit)
 	x.BodyWait += time.Since(began)
 	switch {
-	case x.Rule.MaxBody > 0 && size > x.Rule.MaxBody:
+	case x.Route.MaxBody > 0 && size > x.Route.MaxBody:
 		x.Result.Reject(problem.BodyTooLarge())
 	case errors.Is(err, io.EOF):
 		b.rest = nil

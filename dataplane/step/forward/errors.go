@@ -21,15 +21,15 @@ import (
 // attemptError is why an attempt got no response, or got a response that may be worth a retry.
 type attemptError struct {
 	problem.Error
-	retryReason   routetable.RetryOn // 0 = never retried
-	sent          bool               // the endpoint may have received part of the request
-	outcome       failover.Kind      // the attempt's outcome, if sent is set
-	unprocessed   bool               // the endpoint has not begun to process the request
-	crowdedOut    bool               // the request is unprocessed because others have used up the connection
-	dismissed     bool               // the endpoint became unhealthy while the request waited for a slot
-	regionStalled bool               // no endpoint behind the remote gateway passes its health check
-	overloaded    bool               // a remote gateway had no capacity for the request
-	exhausted     string             // what this node ran out of: "ports" or "descriptors"; empty = nothing
+	retryReason   routetable.RetryOn   // 0 = never retried
+	sent          bool                 // the endpoint may have received part of the request
+	outcome       failover.OutcomeKind // the attempt's outcome, if sent is set
+	unprocessed   bool                 // the endpoint has not begun to process the request
+	crowdedOut    bool                 // the request is unprocessed because others have used up the connection
+	dismissed     bool                 // the endpoint became unhealthy while the request waited for a slot
+	regionStalled bool                 // no endpoint behind the remote gateway passes its health check
+	overloaded    bool                 // a remote gateway had no capacity for the request
+	exhausted     string               // what this node ran out of: "ports" or "descriptors"; empty = nothing
 	// unreachableRegion names a region whose gateway cannot reach the endpoints, so that no other gateway there is
 	// tried. It is empty otherwise.
 	unreachableRegion string
@@ -62,7 +62,7 @@ var failures = [...]struct {
 	detail      string
 	retryReason routetable.RetryOn // 0 = never retried
 	sent        bool               // the endpoint may have received part of the request
-	outcome     failover.Kind
+	outcome     failover.OutcomeKind
 }{
 	noLocalPort: {
 		code:        problem.Overloaded,
@@ -160,7 +160,7 @@ func (f failure) error(note string) *attemptError {
 // opened. The attempt began at begun, and had the given timeout, or none if that is zero.
 func (fw *Forwarder) connectError(
 	x *exchange.Exchange, e *endpoint.Endpoint, err error, begun time.Time, timeout time.Duration,
-) (*attemptError, failover.Kind) {
+) (*attemptError, failover.OutcomeKind) {
 	f := unreachable
 	isOutOfTime := timeout > 0 && time.Since(begun) >= timeout
 	switch {
@@ -177,7 +177,7 @@ func (fw *Forwarder) connectError(
 	case isOutOfTime && (x.Forwarded == nil || !hasTimeFor(x, 0)): // else the forwarding node should try another region
 		f = dialOutlasted
 	}
-	fw.Log.Debug().Err(err).Str("endpoint", e.Address.URL).Msg("connect failed")
+	fw.Log.Debug().Err(err).Str("endpoint", e.Configured.URL).Msg("connect failed")
 	note := ""
 	if f == unreachable {
 		note = e.NoteError(err)
@@ -219,7 +219,7 @@ func otherAddressOf(err error) *attemptError {
 
 // responseAttemptError returns the error after a connection was open, and the outcome for the
 // endpoint.
-func (fw *Forwarder) responseAttemptError(x *exchange.Exchange, err error) (*attemptError, failover.Kind) {
+func (fw *Forwarder) responseAttemptError(x *exchange.Exchange, err error) (*attemptError, failover.OutcomeKind) {
 	if x.Disconnect.HasClosed() {
 		return &attemptError{Error: exchange.ClientClosed(), sent: true}, failover.Canceled
 	}
@@ -246,11 +246,11 @@ func (fw *Forwarder) responseAttemptError(x *exchange.Exchange, err error) (*att
 	case invalidResponse:
 		fw.Log.Warn().
 			Err(err).
-			Str("endpoint", x.Attempt.Endpoint.Address.URL).
+			Str("endpoint", x.Attempt.Endpoint.Configured.URL).
 			Msg("endpoint sent an invalid HTTP response")
 	case headersTooLarge:
 		fw.Log.Warn().
-			Str("endpoint", x.Attempt.Endpoint.Address.URL).
+			Str("endpoint", x.Attempt.Endpoint.Configured.URL).
 			Msg("endpoint sent response headers that are too large")
 	}
 	return failed, outcome

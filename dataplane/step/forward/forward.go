@@ -52,8 +52,8 @@ type Forwarder struct {
 func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	if x.Preflight ||
 		x.IsFinalHop() ||
-		x.Rule.Respond != nil ||
-		x.Rule.Redirect != nil {
+		x.Route.Respond != nil ||
+		x.Route.Redirect != nil {
 		return true
 	}
 	setTarget(x)
@@ -62,7 +62,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	}
 	u := x.Target.Upstream
 	if u == nil { // this share of the split has a response of its own
-		x.Rule = x.Target.Rule
+		x.Route = x.Target.Rule
 		x.Target = nil
 		return true
 	}
@@ -96,7 +96,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	fw.mirror(x)
 	// The gateway that has forwarded a request has already made the target's changes.
 	if own := x.Target.Rule; own != nil && x.Forwarded == nil {
-		x.Rule = own
+		x.Route = own
 		x.ReplacedHeaders |= own.ReplacedHeaders
 	}
 	// x.Start would be too early: the wait for the client, for credentials or for a filter is not the endpoint's
@@ -190,7 +190,7 @@ func maxPending(x *exchange.Exchange) int {
 // replaceWithErrorPage reports whether the response is an error of another gateway for which the
 // route has an error page. It then sets that error for this request.
 func (fw *Forwarder) replaceWithErrorPage(x *exchange.Exchange) bool {
-	if x.Attempt.Endpoint.Gateway == "" || !x.Rule.HasErrorPages() {
+	if x.Attempt.Endpoint.Gateway == "" || !x.Route.HasErrorPages() {
 		return false
 	}
 	for i := range x.Attempt.Response.Fields {

@@ -28,16 +28,16 @@ const (
 // mirror copies the request for each mirror of the rule if it is in its percentage, and sends the copies: now, or when a
 // streamed body is complete. The request never waits for them.
 func (fw *Forwarder) mirror(x *exchange.Exchange) {
-	if x.Rule.Mirror == nil ||
+	if x.Route.Mirror == nil ||
 		x.Forwarded != nil ||
 		x.Upgrade != nil ||
 		x.AuthenticatesConn() {
 		return
 	}
-	if x.Regions.IsRestricted() || x.Rule.FollowsCell(x.TenantRule()) {
+	if x.Regions.IsRestricted() || x.Route.FollowsCell(x.CompiledTenant()) {
 		return // a mirror is neither the tenant's upstream, nor necessarily in its regions
 	}
-	for m := x.Rule.Mirror; m != nil; m = m.Next {
+	for m := x.Route.Mirror; m != nil; m = m.Next {
 		if float64(fw.random()>>11)/(1<<53)*100 < m.Percent {
 			fw.copyFor(m.Upstream, x)
 		}

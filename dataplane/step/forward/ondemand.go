@@ -92,7 +92,7 @@ func (fw *Forwarder) awaitEndpoint(x *exchange.Exchange, f *attemptError, wait t
 func (fw *Forwarder) awaitGate(x *exchange.Exchange, failed time.Time) problem.Error {
 	u := x.Target.Upstream
 	now := time.Now()
-	gate := u.Shared.Gate
+	gate := u.Shared.WaitingRoom
 	by := x.Attempt.StartBy
 	if gate.Close(now, failed) {
 		if current := fw.Table.Load().Successor(u); current != nil {
@@ -132,7 +132,7 @@ func (fw *Forwarder) retarget(x *exchange.Exchange, u *live.Upstream) {
 	target.Series = slices.Clip(target.Series)
 	for _, e := range u.Endpoints {
 		if region := e.State.Region(); target.Series.ForRegion(region) == nil {
-			target.Series = append(target.Series, fw.Metrics.Series(x.Rule.Name, u.Name, region))
+			target.Series = append(target.Series, fw.Metrics.Series(x.Route.Name, u.Name, region))
 		}
 	}
 	x.StickyEndpoint = fw.sessionEndpoint(x, u)
@@ -169,7 +169,7 @@ func notStarted(u *live.Upstream) problem.Error {
 	if u.OnDemand.Wait > 0 {
 		detail = "The upstream did not start within " + u.OnDemand.Wait.String() + "."
 	}
-	if cause := u.Shared.Gate.Status(time.Now()).Cause; cause != "" {
+	if cause := u.Shared.WaitingRoom.Status(time.Now()).Cause; cause != "" {
 		detail += " The call that starts it failed: " + cause + "."
 	}
 	return problem.Error{Code: problem.NoHealthyUpstream, Detail: detail}

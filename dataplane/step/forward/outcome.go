@@ -11,7 +11,7 @@ import (
 
 // responseOutcome returns the outcome of a response for the endpoint. For a gateway
 // every response is a success, unless it found no usable endpoint itself.
-func (fw *Forwarder) responseOutcome(x *exchange.Exchange) failover.Kind {
+func (fw *Forwarder) responseOutcome(x *exchange.Exchange) failover.OutcomeKind {
 	if x.GRPC {
 		x.Result.GRPCStatus = exchange.GRPCStatusIn(x.Attempt.Response.Fields)
 	}

@@ -20,7 +20,7 @@ import (
 // remote gateway has forwarded stays in this region.
 func (fw *Forwarder) pick(x *exchange.Exchange, now time.Time) (*endpoint.Endpoint, error) {
 	u := x.Target.Upstream
-	if u.OnDemand != nil && x.Forwarded == nil && u.Shared.Gate.IsClosed() {
+	if u.OnDemand != nil && x.Forwarded == nil && u.Shared.WaitingRoom.IsClosed() {
 		return nil, failover.ErrNoEndpoint // even if something still accepts connections
 	}
 	if e := fw.pickSticky(x); e != nil {
@@ -82,7 +82,7 @@ func pickForProbe(x *exchange.Exchange, now time.Time) *endpoint.Endpoint {
 	plan := u.RegionPlan.Load()
 	for _, e := range u.Endpoints {
 		isReachedDirectly := e.Local || u.Direct
-		if !isReachedDirectly || e.Unusable != "" || e.Address.Weight <= 0 {
+		if !isReachedDirectly || e.Unusable != "" || e.Configured.Weight <= 0 {
 			continue
 		}
 		needsProbe := plan.IsPassedOver(e.State.Region()) && !u.IsIdleBackup(e)
@@ -208,7 +208,7 @@ func (fw *Forwarder) hashKey(x *exchange.Exchange) uint64 {
 	case h.Header != "":
 		value, _ = x.Header(h.Header)
 		if len(value) == 0 && len(x.QueryKeys) > 0 {
-			value = credentials.KeyInPlaceOf(h.Header, x.Rule.Rule, x.QueryKeys)
+			value = credentials.KeyInPlaceOf(h.Header, x.Route.CompiledRoute, x.QueryKeys)
 		}
 	case h.Cookie != "":
 		value = x.Cookie(h.Cookie)

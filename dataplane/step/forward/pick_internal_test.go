@@ -54,13 +54,13 @@ func TestARetryThatIsATrialRequestIsSentToThatEndpoint(t *testing.T) {
 		return e
 	}
 	if e := retry(); e.Local {
-		t.Errorf("beside a sibling as silent it goes to %s", e.Address.URL)
+		t.Errorf("beside a sibling as silent it goes to %s", e.Configured.URL)
 	}
 	sibling.State.ProbeDone(time.Now().Add(-time.Hour), failover.ConnectFailed)
 	if state := sibling.State.State(time.Now()); state.Status != failover.HalfOpen {
 		t.Fatalf("the sibling is %v", state)
 	}
 	if e := retry(); e != sibling {
-		t.Errorf("it is the probe of %s, and goes to %s", sibling.Address.URL, e.Address.URL)
+		t.Errorf("it is the probe of %s, and goes to %s", sibling.Configured.URL, e.Configured.URL)
 	}
 }

@@ -22,7 +22,7 @@ import (
 
 // mayReceive reports whether e, an endpoint or a gateway of u, may receive the request.
 func mayReceive(x *exchange.Exchange, u *live.Upstream, e *endpoint.Endpoint) bool {
-	return u.ServesRegions(x.Regions) && x.Regions.Allows(e.Address.Region)
+	return u.ServesRegions(x.Regions) && x.Regions.Allows(e.Configured.Region)
 }
 
 // outsideRegions is the error if no endpoint in the regions of a request can take it.
@@ -101,7 +101,7 @@ func hasUsable(x *exchange.Exchange, tried []*failover.Endpoint) bool {
 // Such a request must not wait, because that would close the gate for the requests that the upstream can serve.
 func runsOnlyElsewhere(x *exchange.Exchange) bool {
 	u := x.Target.Upstream
-	if !x.Regions.IsRestricted() || u.OnDemand == nil || u.Shared.Gate.IsClosed() {
+	if !x.Regions.IsRestricted() || u.OnDemand == nil || u.Shared.WaitingRoom.IsClosed() {
 		return false
 	}
 	return slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {

@@ -89,7 +89,7 @@ func TestAFullRegionDivertsARequestOnlyToItsOtherRegions(t *testing.T) {
 	plan := u.RegionPlan.Load()
 	divert := func(regions ...string) string {
 		if a := fw.divert(requestWithin(u, regions...), plan, &plan.Regions[0], time.Now()); a.endpoint != nil {
-			return a.endpoint.Address.Region
+			return a.endpoint.Configured.Region
 		}
 		return "none"
 	}

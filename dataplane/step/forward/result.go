@@ -70,7 +70,7 @@ func isGRPCServerError(x *exchange.Exchange, now time.Time) bool {
 }
 
 // failureResult returns what an attempt without a response says about the region. The attempt began at begun.
-func failureResult(x *exchange.Exchange, f *attemptError, kind failover.Kind, begun time.Time) failover.Result {
+func failureResult(x *exchange.Exchange, f *attemptError, kind failover.OutcomeKind, begun time.Time) failover.Result {
 	hasTimedOut := f.sent && kind == failover.TimedOut && !x.MayStaySilent()
 	switch {
 	case hasTimedOut || hasGivenUp(x, f, begun):

@@ -22,7 +22,7 @@ func (fw *Forwarder) noteReuseFailure(x *exchange.Exchange, err error, begun tim
 		return
 	}
 	if u := x.Target.Upstream; u.Shared.ReuseFailures.Add(begun, now) {
-		fw.Log.Warn().Str("upstream", u.Name).Str("endpoint", a.Endpoint.Address.URL).
+		fw.Log.Warn().Str("upstream", u.Name).Str("endpoint", a.Endpoint.Configured.URL).
 			Msg("requests fail because the endpoint closes reused connections without notice: " +
 				"set the upstream's keepalive.enabled to false, or its keepalive.idle_timeout below the server's timeout")
 	}

@@ -56,7 +56,7 @@ func (fw *Forwarder) roundTrip(
 	x *exchange.Exchange,
 	e *endpoint.Endpoint,
 	begun time.Time,
-) (*attemptError, failover.Kind) {
+) (*attemptError, failover.OutcomeKind) {
 	if x.Upgrade != nil {
 		if f, kind, done := fw.roundTripUpgrade(x, e, begun); done {
 			return f, kind

@@ -128,7 +128,7 @@ func isBoundTo(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 	if bound == nil {
 		return false
 	}
-	return e == bound || (e.Gateway != "" && e.Address.Region == bound.Address.Region)
+	return e == bound || (e.Gateway != "" && e.Configured.Region == bound.Configured.Region)
 }
 
 // release frees the slot of an attempt that was admitted at begun. f is nil after a response that needs no retry.
@@ -144,13 +144,13 @@ func (fw *Forwarder) release(
 		a.slot.Cancel(now) // the client may have been the slow side
 		return
 	}
-	r := spill.Result{Waited: fw.Pauses.Running(since), Usual: x.Target.Latency.Usual()}
+	r := spill.Sample{Waited: fw.Pauses.Running(since), Usual: x.Target.Latency.Usual()}
 	r.Outcome = loadOutcome(x, result, f, r.Waited > r.Usual.P90)
 	a.slot.Release(now, clientHash(x.Client), r)
 }
 
 // loadOutcome returns what an attempt says about the load of its region. isSlow says that it took longer than usual.
-func loadOutcome(x *exchange.Exchange, result failover.Result, f *attemptError, isSlow bool) spill.Outcome {
+func loadOutcome(x *exchange.Exchange, result failover.Result, f *attemptError, isSlow bool) spill.Signal {
 	if f != nil && !f.sent && !f.overloaded {
 		return spill.Unknown // circuit breakers deal with failed connections
 	}

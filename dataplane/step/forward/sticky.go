@@ -18,11 +18,11 @@ import (
 // chooseSticky finds the endpoint of the client's session, which also decides between the upstreams of a split. For a
 // forwarded request, the other gateway has chosen the upstream. No session overrules the upstream of a tenant.
 func (fw *Forwarder) chooseSticky(x *exchange.Exchange) {
-	if own, _ := x.Rule.TargetFor(x.Tenant); own != nil || x.Forwarded != nil {
+	if own, _ := x.Route.TargetFor(x.Tenant); own != nil || x.Forwarded != nil {
 		x.StickyEndpoint = fw.sessionEndpoint(x, x.Target.Upstream)
 		return
 	}
-	for _, t := range x.Rule.SessionTargets() {
+	for _, t := range x.Route.SessionTargets() {
 		if e := fw.sessionEndpoint(x, t.Upstream); e != nil {
 			x.Target = t
 			x.StickyEndpoint = e
@@ -59,7 +59,7 @@ func endpointOfCookies(x *exchange.Exchange, u *live.Upstream, cookies *live.Sti
 			if e == nil || !mayReceive(x, u, e) {
 				continue
 			}
-			works := !e.Address.IsDrained() && !e.State.FailsChecks() && e.State.AcceptsConnections()
+			works := !e.Configured.IsDrained() && !e.State.FailsChecks() && e.State.AcceptsConnections()
 			if works && !u.IsIdleBackup(e) {
 				return e
 			}
@@ -86,7 +86,7 @@ func (fw *Forwarder) pickSticky(x *exchange.Exchange) *endpoint.Endpoint {
 	case x.Forwarded == nil:
 		plan := u.RegionPlan.Load()
 		for i := range plan.Regions {
-			if plan.Regions[i].Region == e.Address.Region {
+			if plan.Regions[i].Region == e.Configured.Region {
 				return plan.Regions[i].PickForSession(time.Now(), fw.hashKey(x), x.Scratch.Tried)
 			}
 		}
@@ -98,7 +98,7 @@ func (fw *Forwarder) pickSticky(x *exchange.Exchange) *endpoint.Endpoint {
 // moving would not help.
 func keepsSessions(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 	u := x.Target.Upstream
-	if e.Address.IsDrained() || u.IsIdleBackup(e) {
+	if e.Configured.IsDrained() || u.IsIdleBackup(e) {
 		return false
 	}
 	return !e.State.FailsChecks() || !hasUsable(x, nil)
@@ -113,7 +113,7 @@ func staysInSession(x *exchange.Exchange, f *attemptError) bool {
 	if e == nil || !wasReached || f.outcome == failover.Stalled {
 		return false
 	}
-	wasForSession := at == e || (at.Gateway != "" && at.Address.Region == e.Address.Region)
+	wasForSession := at == e || (at.Gateway != "" && at.Configured.Region == e.Configured.Region)
 	return wasForSession && keepsSessions(x, e)
 }
 

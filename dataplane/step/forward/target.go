@@ -16,8 +16,8 @@ func setTarget(x *exchange.Exchange) {
 	if x.Target != nil {
 		return
 	}
-	x.Target, _ = x.Rule.TargetFor(x.Tenant) // Admit has rejected a tenant without an upstream
+	x.Target, _ = x.Route.TargetFor(x.Tenant) // Admit has rejected a tenant without an upstream
 	if x.Target == nil {
-		x.Target = x.Rule.ChooseTarget()
+		x.Target = x.Route.ChooseTarget()
 	}
 }

@@ -22,7 +22,7 @@ func (fw *Forwarder) roundTripUpgrade(
 	x *exchange.Exchange,
 	e *endpoint.Endpoint,
 	begun time.Time,
-) (f *attemptError, kind failover.Kind, done bool) {
+) (f *attemptError, kind failover.OutcomeKind, done bool) {
 	switch {
 	case e.HTTP2 != nil:
 		return fw.roundTripWebSocket(x, e, begun)
@@ -38,7 +38,7 @@ func (fw *Forwarder) roundTripUpgrade(
 
 // connectTCP opens a new connection to a TCP endpoint, and makes up the response that begins a tunnel. None of the
 // client's data has been sent when an attempt fails, so another endpoint can always be tried.
-func (fw *Forwarder) connectTCP(x *exchange.Exchange, e *endpoint.Endpoint) (*attemptError, failover.Kind) {
+func (fw *Forwarder) connectTCP(x *exchange.Exchange, e *endpoint.Endpoint) (*attemptError, failover.OutcomeKind) {
 	// The endpoint may have failed or been replaced since it was picked.
 	if (x.Target.Upstream.IsStrict() && e.State.FailsChecks()) || fw.isReplaced(x, e) {
 		return &attemptError{Error: noEndpoint(x.Target.Upstream), dismissed: true}, failover.Canceled
@@ -75,7 +75,7 @@ func (fw *Forwarder) connectThroughGateway(
 	x *exchange.Exchange,
 	e *endpoint.Endpoint,
 	begun time.Time,
-) (*attemptError, failover.Kind) {
+) (*attemptError, failover.OutcomeKind) {
 	c := http1Exchange{x}
 	timeout := x.HeadTimeout(begun)
 	fw.Headers.BuildTCPRequest(x, e)

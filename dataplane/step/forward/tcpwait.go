@@ -49,7 +49,7 @@ func lacksFirstCheck(u *live.Upstream) bool {
 		return true
 	}
 	return !u.LocalBalancer.AnyUsable(nil) && slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {
-		mayGetRequests := e.Unusable == "" && e.Sharing > 0 && e.Address.Weight > 0
+		mayGetRequests := e.Unusable == "" && e.Sharing > 0 && e.Configured.Weight > 0
 		return mayGetRequests && e.IsUnchecked()
 	})
 }
@@ -108,7 +108,7 @@ func (fw *Forwarder) successor(x *exchange.Exchange) *live.Upstream {
 // renamedUpstream returns the upstream that the route of x has in table with the same endpoints as before, or nil.
 // Other endpoints may come with access rules that the connection has not passed.
 func renamedUpstream(table *live.Table, x *exchange.Exchange) *live.Upstream {
-	rule := table.Compiled.Rule(x.Rule.Name)
+	rule := table.Compiled.CompiledRoute(x.Route.Name)
 	if rule == nil {
 		return nil
 	}

@@ -21,7 +21,7 @@ import (
 // isBodyTooLarge reports whether the body is larger than the rule allows. piece is the last part
 // that was read. For a gRPC call the limit applies to each message, since a stream may be endless.
 func (fw *Forwarder) isBodyTooLarge(x *exchange.Exchange, piece []byte) bool {
-	limit := x.Rule.MaxBody
+	limit := x.Route.MaxBody
 	if limit <= 0 {
 		limit = math.MaxInt64
 	}
@@ -119,9 +119,9 @@ func (fw *Forwarder) checkPiece(
 		// Some servers merge trailers into the headers, where they would pass for values that the gateway has set
 		// or verified.
 		trailers = slices.DeleteFunc(trailers, func(f message.Field) bool {
-			return live.IsWithheld(x.Rule.RequestHeaders, &f) ||
+			return live.IsWithheld(x.Route.RequestHeaders, &f) ||
 				x.IsReplacedByAuth(f.Name) ||
-				credentials.IsHeader(x.Rule.Rule, f.Name)
+				credentials.IsHeader(x.Route.CompiledRoute, f.Name)
 		})
 		err = io.EOF
 	}

@@ -21,7 +21,7 @@ func (fw *Forwarder) roundTripWebSocket(
 	x *exchange.Exchange,
 	e *endpoint.Endpoint,
 	begun time.Time,
-) (*attemptError, failover.Kind, bool) {
+) (*attemptError, failover.OutcomeKind, bool) {
 	key, _ := x.Header("sec-websocket-key")
 	if !x.WantsWebSocket() || len(key) == 0 || x.Length != 0 {
 		return nil, failover.OK, false

@@ -47,7 +47,7 @@ func (m *Matcher) limitCertificateToOwner(x *exchange.Exchange) {
 	if x.ClientCert == nil || x.ClientCert != x.ConnCert {
 		return
 	}
-	if !m.Table.Load().Compiled.TrustsListener(x.Rule.Rule, x.Listener) {
+	if !m.Table.Load().Compiled.TrustsListener(x.Route.CompiledRoute, x.Listener) {
 		x.ClientCert = nil
 	}
 }

@@ -13,7 +13,7 @@ import (
 // ignore. The rule is final then, so it also removes the rule's API keys from the query.
 func (m *Matcher) CheckLenientServers(x *exchange.Exchange) bool {
 	defer takeQueryKeys(x)
-	switch path, canHandOver := protectedPath(x, x.Table, x.Rule.Rule); {
+	switch path, canHandOver := protectedPath(x, x.Table, x.Route.CompiledRoute); {
 	case path == nil:
 		return true
 	case canHandOver:
@@ -27,7 +27,11 @@ func (m *Matcher) CheckLenientServers(x *exchange.Exchange) bool {
 
 // protectedPath calls routetable.Table.ProtectedPath if a lenient server would ignore a part of the path. An escaped
 // semicolon does not begin a parameter.
-func protectedPath(x *exchange.Exchange, p *live.Table, rule *routetable.Rule) (path []byte, canHandOver bool) {
+func protectedPath(
+	x *exchange.Exchange,
+	p *live.Table,
+	rule *routetable.CompiledRoute,
+) (path []byte, canHandOver bool) {
 	hasIgnoredPart := bytes.IndexByte(x.UpstreamPath, ';') >= 0 || bytes.HasSuffix(x.Path, []byte("%0A"))
 	if !hasIgnoredPart || x.Preflight {
 		return nil, false

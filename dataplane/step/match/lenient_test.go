@@ -88,7 +88,7 @@ func TestARequestIsOnTrialIfTheRouteThatItIsHandedOverToChanges(t *testing.T) {
 	search := func(query string) routetable.Route {
 		return *gateway.Compile(`
 upstreams: [{name: app, endpoints: ["${SERVICE}"]}]
-routes: [{name: search, upstream: app, match: [{path_prefix: /search}], allow: {cidrs: [127.0.0.0/8]}, rewrite: {query: ` + query + `}}]`).Rule("search").Spec
+routes: [{name: search, upstream: app, match: [{path_prefix: /search}], allow: {cidrs: [127.0.0.0/8]}, rewrite: {query: ` + query + `}}]`).CompiledRoute("search").Spec
 	}
 	store := replica.NewStore("a")
 	prepare := func(spec routetable.Spec) *replica.PreparedEdit {

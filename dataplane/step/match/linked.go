@@ -38,10 +38,10 @@ func (m *Matcher) MatchLinked(x *exchange.Exchange) bool {
 			Detail: "The route table of this gateway does not have the upstream with these endpoints.",
 		})
 	}
-	x.Rule = u.ForwardedRule
+	x.Route = u.ForwardedRule
 	x.Target = u.ForwardedRule.Targets[0]
-	if rule := p.Compiled.Rule(string(l.Route)); rule != nil && (x.Trial == nil || p.HasUpstreams(rule)) {
-		live := m.Rules.Rule(rule, p)
+	if rule := p.Compiled.CompiledRoute(string(l.Route)); rule != nil && (x.Trial == nil || p.HasUpstreams(rule)) {
+		live := m.Rules.Route(rule, p)
 		x.ForwarderRule = rule
 		x.ForwarderEdits = rule.RequestHeaders
 		x.ReplacedHeaders = live.ReplacedHeaders

@@ -59,7 +59,7 @@ func (m *Matcher) match(x *exchange.Exchange) bool {
 	hit, ok := m.find(x, p)
 	switch {
 	case ok:
-	case len(p.Compiled.Rules()) == 0:
+	case len(p.Compiled.CompiledRoutes()) == 0:
 		again := message.Append(nil, "retry-after", []byte("1"))
 		return x.Result.Reject(problem.Error{
 			Code:   problem.NoRoute,
@@ -70,7 +70,7 @@ func (m *Matcher) match(x *exchange.Exchange) bool {
 	default:
 		return x.Result.Reject(problem.Error{Code: problem.NoRoute, Detail: "No route matches the request."})
 	}
-	x.Rule = m.Rules.Rule(hit.Rule, p)
+	x.Route = m.Rules.Route(hit.Rule, p)
 	x.MatchedPrefix = hit.Prefix
 	m.limitCertificateToOwner(x)
 	if hit.Rule.Redirect != nil {
@@ -107,15 +107,15 @@ func (m *Matcher) match(x *exchange.Exchange) bool {
 		slashes := len(x.UpstreamPath) - len(bytes.TrimLeft(x.UpstreamPath, "/"))
 		x.UpstreamPath = x.UpstreamPath[slashes-1:]
 	}
-	x.Priority = failover.Priority(x.Rule.Priority)
-	x.ReplacedHeaders = x.Rule.ReplacedHeaders
+	x.Priority = failover.Priority(x.Route.Priority)
+	x.ReplacedHeaders = x.Route.ReplacedHeaders
 	return true
 }
 
 // isSafeDoubleSlash reports whether a path that begins with two slashes may be sent to the
 // endpoints of rule. Servers that resolve the target as a reference (RFC 3986, section 4.2) read
 // //a/b as path /b of host a, which another rule may protect.
-func isSafeDoubleSlash(p *live.Table, m *routetable.Request, rule *routetable.Rule) bool {
+func isSafeDoubleSlash(p *live.Table, m *routetable.Request, rule *routetable.CompiledRoute) bool {
 	if len(rule.Targets) == 0 || rule.RewritesPath() {
 		return true
 	}

@@ -14,10 +14,12 @@ import (
 // takeQueryKeys moves the API keys of the matched rule from x.Query to x.QueryKeys. It runs when matching ends, even
 // with a rejection, because redirects, auth services, mirrors, error pages and caches all copy the query.
 func takeQueryKeys(x *exchange.Exchange) {
-	if !x.HasQuery || x.Rule == nil || !x.Rule.HasQueryKeys() {
+	if !x.HasQuery || x.Route == nil || !x.Route.HasQueryKeys() {
 		return
 	}
-	isKey := func(name []byte) bool { return x.Rule.IsQueryKey(name) || imitatesPassedKey(x.Rule.Rule, name) }
+	isKey := func(name []byte) bool {
+		return x.Route.IsQueryKey(name) || imitatesPassedKey(x.Route.CompiledRoute, name)
+	}
 	query, keys := message.SplitQuery(x.Query, isKey)
 	if keys == nil {
 		return
@@ -32,7 +34,7 @@ func takeQueryKeys(x *exchange.Exchange) {
 
 // imitatesPassedKey reports whether a service could take a parameter for one that it gets with pass_query. No method
 // checks such a parameter. Only the exact name is passed on from x.QueryKeys, so the service never gets the imitation.
-func imitatesPassedKey(rule *routetable.Rule, name []byte) bool {
+func imitatesPassedKey(rule *routetable.CompiledRoute, name []byte) bool {
 	for i := range rule.Auth {
 		method := rule.Auth[i].APIKey
 		if method != nil && method.PassQuery && readsAsParameter(name, method.Query) {

@@ -58,8 +58,8 @@ func (m *Matcher) chooseForTrial(x *exchange.Exchange) {
 
 // routing is what a table does with a request. The zero value means that no route matches.
 type routing struct {
-	rule     *routetable.Rule // the rule that serves the request, or nil
-	rejected bool             // a route matches, but CheckLenientServers rejects the path
+	rule     *routetable.CompiledRoute // the rule that serves the request, or nil
+	rejected bool                      // a route matches, but CheckLenientServers rejects the path
 }
 
 // routingIn returns what one of the tables would do with a request. It follows CheckLenientServers.
@@ -75,7 +75,7 @@ func (m *Matcher) routingIn(x *exchange.Exchange, p *live.Table) routing {
 	case canHandOver:
 		bare := x.Scratch.Match
 		bare.Path = path
-		return routing{rule: p.Compiled.RuleBehindRedirect(&bare)}
+		return routing{rule: p.Compiled.RouteBehindRedirect(&bare)}
 	}
 	return routing{rejected: true}
 }
@@ -110,14 +110,14 @@ func (m *Matcher) trialKey(x *exchange.Exchange, p *live.Table) uint64 {
 
 // shownTenant returns the tenant that a request shows by a trusted header, an API key or a
 // certificate. Tokens are not read: they are verified later. rule may be nil.
-func shownTenant(x *exchange.Exchange, p *live.Table, rule *routetable.Rule) *routetable.TenantRule {
+func shownTenant(x *exchange.Exchange, p *live.Table, rule *routetable.CompiledRoute) *routetable.CompiledTenant {
 	tenants := p.Compiled.TenantsOf(rule)
 	if rule != nil {
 		for i := range rule.Auth {
 			if a := rule.Auth[i].APIKey; a != nil {
 				if key, count := credentials.FindKey(a, x.Fields, x.Query); count == 1 {
 					if t := p.TenantByAPIKey(rule, a.Header, key); t != nil {
-						return t.TenantRule
+						return t.CompiledTenant
 					}
 				}
 			}

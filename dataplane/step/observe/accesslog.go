@@ -152,14 +152,14 @@ func appendNames(b []byte, x *exchange.Exchange) []byte {
 	case x.Forwarded != nil:
 		route = x.Forwarded.Route
 		b = appendText(append(b, `,"via":`...), x.Forwarded.Node)
-	case x.Rule != nil:
-		route = message.UnsafeBytes(x.Rule.Name)
+	case x.Route != nil:
+		route = message.UnsafeBytes(x.Route.Name)
 	}
 	if x.Target != nil {
 		upstream = message.UnsafeBytes(x.Target.Upstream.Name)
 	}
 	if x.Attempt.Endpoint != nil {
-		endpoint = message.UnsafeBytes(x.Attempt.Endpoint.Address.URL)
+		endpoint = message.UnsafeBytes(x.Attempt.Endpoint.Configured.URL)
 		region = message.UnsafeBytes(x.Attempt.Endpoint.State.Region())
 	}
 	b = appendText(append(b, `,"route":`...), route)

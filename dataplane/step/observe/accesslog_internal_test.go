@@ -52,7 +52,7 @@ func BenchmarkAccessLine(b *testing.B) {
 	x := &exchange.Exchange{
 		Method: []byte("GET"), Host: []byte("api.example.com"), Path: []byte("/v1/orders/17"), Protocol: "HTTP/1.1", Scratch: &exchange.Scratch{},
 		Client: netip.MustParseAddr("192.0.2.7"), RequestID: []byte("01a221ba-56be-7196-ac84-4d9c68051b90"),
-		Decision: exchange.Decision{Rule: &live.Rule{Rule: &routetable.Rule{Name: "orders"}}},
+		Decision: exchange.Decision{Route: &live.Route{CompiledRoute: &routetable.CompiledRoute{Name: "orders"}}},
 	}
 	copy(x.Trace.ID[:], "d6ace10a6f97546a502787bbac6eb9cb")
 	b.ReportAllocs()

@@ -63,9 +63,9 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 	}
 	series := rec.Metrics.Unrouted
 	traffic := rec.UnroutedTraffic
-	if x.Rule != nil {
-		series = x.Rule.NoUpstreamSeries
-		traffic = x.Rule.Traffic
+	if x.Route != nil {
+		series = x.Route.NoUpstreamSeries
+		traffic = x.Route.Traffic
 	}
 	if x.Trial != nil {
 		countTrial(x, err, took)
@@ -181,8 +181,8 @@ func (rec *Recorder) record(x *exchange.Exchange, err error, took time.Duration)
 		r.FromNode = x.Forwarded.Node
 		r.FromRegion = x.Forwarded.Region
 		r.Route = x.Forwarded.Route
-	case x.Rule != nil:
-		r.Route = message.UnsafeBytes(x.Rule.Name)
+	case x.Route != nil:
+		r.Route = message.UnsafeBytes(x.Route.Name)
 	}
 	if x.Target != nil {
 		r.Upstream = x.Target.Upstream.Name

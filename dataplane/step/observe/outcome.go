@@ -45,13 +45,13 @@ func isAsConfigured(x *exchange.Exchange) bool {
 	if p := x.Result.Problem; p != nil {
 		return p.Code == problem.Maintenance || (p.Code == problem.NoRoute && saysNotReady)
 	}
-	if x.Rule == nil || x.Target != nil {
+	if x.Route == nil || x.Target != nil {
 		return false
 	}
-	responds := func(r *routetable.Rule) bool {
+	responds := func(r *routetable.CompiledRoute) bool {
 		return r != nil && r.Respond != nil && (r.Respond.Status == x.Result.Status || saysNotReady)
 	}
-	rule := x.Rule.Rule
+	rule := x.Route.CompiledRoute
 	return responds(rule) || slices.ContainsFunc(rule.Answers, func(share routetable.Target) bool {
 		return responds(share.Rule)
 	})

@@ -18,7 +18,7 @@ const (
 
 // isSkipped reports whether the route leaves a request that has not failed out of the access log.
 func isSkipped(x *exchange.Exchange) bool {
-	route := x.Route()
+	route := x.ClientRoute()
 	if route == nil || route.AccessLog == nil || !route.AccessLog.SkipSuccessful {
 		return false
 	}
@@ -28,7 +28,7 @@ func isSkipped(x *exchange.Exchange) bool {
 // appendRequestHeaders appends the field request_headers if the route lists any. Only a client's own request gets the
 // field. A subrequest or a request from another gateway may carry secrets that this route does not know as such.
 func appendRequestHeaders(b []byte, x *exchange.Exchange, mask keyMask) []byte {
-	route := x.Route()
+	route := x.ClientRoute()
 	if route == nil || route.AccessLog == nil || len(route.AccessLog.Headers) == 0 {
 		return b
 	}

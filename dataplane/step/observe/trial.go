@@ -37,8 +37,8 @@ func countTrial(x *exchange.Exchange, err error, took time.Duration) {
 	case x.Result.Status >= 400 || x.Result.GRPCStatus > grpc.Canceled:
 		r.Outcome = trial.Refused
 	}
-	if x.Rule != nil {
-		r.Route = x.Rule.Name
+	if x.Route != nil {
+		r.Route = x.Route.Name
 	}
 	if r.Outcome != "" {
 		r.Error = errorName(x, err)

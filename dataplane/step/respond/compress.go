@@ -13,10 +13,10 @@ import (
 // response without a body, to HEAD or with 304, gets the same headers as one with the body.
 // compress reports whether the response depends on Accept-Encoding.
 func (rs *Responder) compress(x *exchange.Exchange, r *exchange.Response) bool {
-	if x.Rule == nil || x.Rule.Compress == nil {
+	if x.Route == nil || x.Route.Compress == nil {
 		return false
 	}
-	rule := x.Rule.Compress
+	rule := x.Route.Compress
 	if r.Status == 304 {
 		varies, compressed := compress.NotModified(rule, x.Fields, r.Fields)
 		if compressed {
@@ -43,7 +43,7 @@ func (rs *Responder) compress(x *exchange.Exchange, r *exchange.Response) bool {
 
 // editFields changes the headers of r, except those that the rule's response_headers set or remove.
 func editFields(x *exchange.Exchange, r *exchange.Response, change func([]message.Field) []message.Field) {
-	edit := x.Rule.ResponseHeaders.ForStatus(r.Status)
+	edit := x.Route.ResponseHeaders.ForStatus(r.Status)
 	if edit == nil {
 		r.Fields = change(r.Fields)
 		return

@@ -37,9 +37,9 @@ func (rs *Responder) Send(x *exchange.Exchange) {
 		rs.SendLocal(x, 204, nil, nil)
 	case x.IsFinalHop():
 		rs.SendLocal(x, 200, message.Append(nil, "allow", []byte(allowedMethods)), nil)
-	case x.Rule.Respond != nil:
-		rs.sendFixedResponse(x, x.Rule.Respond)
-	case x.Rule.Redirect != nil:
+	case x.Route.Respond != nil:
+		rs.sendFixedResponse(x, x.Route.Respond)
+	case x.Route.Redirect != nil:
 		rs.sendRedirect(x)
 	default:
 		rs.relay(x)
@@ -65,14 +65,14 @@ func (rs *Responder) sendFixedResponse(x *exchange.Exchange, from *routetable.Re
 // sendRedirect sends the redirect of a rule, with host, port and path as the client knows them.
 func (rs *Responder) sendRedirect(x *exchange.Exchange) {
 	location := x.Scratch.Location[:0]
-	if x.Rule.HasURLTemplate() {
-		location = x.Rule.AppendLocation(location, rs.Headers.Origin(x))
+	if x.Route.HasURLTemplate() {
+		location = x.Route.AppendLocation(location, rs.Headers.Origin(x))
 	} else {
 		origin := x.Origin(x.MatchedPrefix, x.HTTPS)
-		location = x.Rule.AppendLocation(location, &origin)
+		location = x.Route.AppendLocation(location, &origin)
 	}
 	x.Scratch.Location = location
-	rs.SendLocal(x, x.Rule.Redirect.Status, message.Append(nil, "location", location), nil)
+	rs.SendLocal(x, x.Route.Redirect.Status, message.Append(nil, "location", location), nil)
 }
 
 // relay forwards the endpoint's response.
@@ -163,7 +163,10 @@ func (rs *Responder) SendError(x *exchange.Exchange) {
 }
 
 // errorBody returns the body for x.Result.Problem, and the headers that describe it. page may be nil.
-func (rs *Responder) errorBody(x *exchange.Exchange, page *routetable.PageRule) (fields []message.Field, body []byte) {
+func (rs *Responder) errorBody(
+	x *exchange.Exchange,
+	page *routetable.CompiledPage,
+) (fields []message.Field, body []byte) {
 	if !x.GRPC && x.Forwarded == nil {
 		for _, replace := range rs.ErrorBodies {
 			if own := replace(x); own != nil {

@@ -16,8 +16,8 @@ import (
 // isError means that r is an error of this gateway or of the gateway in another region.
 func (rs *Responder) send(x *exchange.Exchange, r *exchange.Response, isError bool) {
 	variesByEncoding := !isError && (rs.compress(x, r) || x.Result.VariesByEncoding)
-	if x.Rule != nil && (variesByEncoding || x.Rule.CORS != nil) {
-		r.Fields = withVary(r, x.Rule.Rule, variesByEncoding)
+	if x.Route != nil && (variesByEncoding || x.Route.CORS != nil) {
+		r.Fields = withVary(r, x.Route.CompiledRoute, variesByEncoding)
 	}
 	withoutLogins := len(r.Fields)
 	r.Fields = appendCookies(r.Fields, x.AuthClientFields)
@@ -30,7 +30,7 @@ func (rs *Responder) send(x *exchange.Exchange, r *exchange.Response, isError bo
 	case len(r.Fields) > withoutLogins:
 		r.Fields = private(r.Fields)
 	}
-	if len(x.Result.StickyCookies) > 0 && x.Rule != nil && removes(x.Rule.Rule, r.Status, "set-cookie") {
+	if len(x.Result.StickyCookies) > 0 && x.Route != nil && removes(x.Route.CompiledRoute, r.Status, "set-cookie") {
 		x.Result.StickyCookies = nil // a gathered response must not adopt them either
 	}
 	r.Fields = append(r.Fields, x.Result.StickyCookies...)
@@ -38,7 +38,7 @@ func (rs *Responder) send(x *exchange.Exchange, r *exchange.Response, isError bo
 }
 
 // removes reports whether a rule removes a header from the responses with this status.
-func removes(rule *routetable.Rule, status int, name string) bool {
+func removes(rule *routetable.CompiledRoute, status int, name string) bool {
 	edit := rule.ResponseHeaders.ForStatus(status)
 	return edit != nil && slices.Contains(edit.Remove, name)
 }
@@ -57,7 +57,7 @@ func appendCookies(fields, from []message.Field) []message.Field {
 
 // withVary adds the request headers by which the gateway has varied the response to Vary, unless the rule has removed
 // Vary and put nothing in its place.
-func withVary(r *exchange.Response, rule *routetable.Rule, byEncoding bool) []message.Field {
+func withVary(r *exchange.Response, rule *routetable.CompiledRoute, byEncoding bool) []message.Field {
 	fields := r.Fields
 	if removes(rule, r.Status, "vary") && !headers.HasField(fields, []byte("vary")) {
 		return fields

@@ -60,7 +60,11 @@ func ConfirmationFor(host string, lookup Lookup) *NameToConfirm {
 
 // Dial calls connect with the address, if it still belongs to the name. Otherwise it uses one of the name's current
 // addresses, because some name servers return a different part of the addresses in each answer.
-func (n *NameToConfirm) Dial(ctx context.Context, to netip.Addr, connect func(netip.Addr) (net.Conn, error)) (net.Conn, error) {
+func (n *NameToConfirm) Dial(
+	ctx context.Context,
+	to netip.Addr,
+	connect func(netip.Addr) (net.Conn, error),
+) (net.Conn, error) {
 	if n == nil {
 		return connect(to)
 	}

@@ -62,7 +62,7 @@ func (d *SRV) Cancel() { d.cancel() }
 
 // SetServices sets the services whose names are looked up. It waits up to 0.5 s for the
 // records of new names.
-func (d *SRV) SetServices(services []*routetable.Service) {
+func (d *SRV) SetServices(services []*routetable.CompiledUpstream) {
 	wanted := map[string]bool{}
 	for _, service := range services {
 		for i := range service.Endpoints {

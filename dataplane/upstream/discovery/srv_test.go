@@ -21,13 +21,13 @@ func TestCancelledLookupsDoNotWaitForTheirTurn(t *testing.T) {
 	}
 	defer silent.Close()
 	_, port, _ := net.SplitHostPort(silent.LocalAddr().String())
-	service := &routetable.Service{}
+	service := &routetable.CompiledUpstream{}
 	for i := range 1000 { // one after the other, they would take half a minute
 		service.Endpoints = append(service.Endpoints, routetable.Address{SRV: true, Host: fmt.Sprintf("_http._tcp.s%d.test", i)})
 	}
 	var running sync.WaitGroup
 	d := discovery.NewSRV(&dns.ClientConfig{Servers: []string{"127.0.0.1"}, Port: port, Ndots: 1}, zerolog.Nop(), running.Go, func() {})
-	d.SetServices([]*routetable.Service{service})
+	d.SetServices([]*routetable.CompiledUpstream{service})
 	d.Cancel()
 	running.Wait()
 	for _, e := range service.Endpoints {

@@ -175,8 +175,8 @@ func trackResolver(t *testing.T, z *zone) tracker {
 func trackSRV(t *testing.T, z *zone) tracker {
 	t.Helper()
 	d := newSRV(z.servers, zerolog.Nop(), spawnIn(t), func() {})
-	service := &routetable.Service{Endpoints: []routetable.Address{{SRV: true, Host: "shop.prod"}}}
-	d.SetServices([]*routetable.Service{service})
+	service := &routetable.CompiledUpstream{Endpoints: []routetable.Address{{SRV: true, Host: "shop.prod"}}}
+	d.SetServices([]*routetable.CompiledUpstream{service})
 	return func() string {
 		d.Refresh(time.Now())
 		return labels(d.of("shop.prod").found, func(r dns.SRV) string { return r.Target })

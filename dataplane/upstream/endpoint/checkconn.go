@@ -20,7 +20,7 @@ func (e *Endpoint) checksApart(spec *routetable.HealthCheck) bool {
 	if spec == nil {
 		return false
 	}
-	return e.Address.CheckPort != 0 || (spec.TLS && !e.Address.TLS)
+	return e.Configured.CheckPort != 0 || (spec.TLS && !e.Configured.TLS)
 }
 
 // checkDialer returns the dialer of a health check; spec may be nil. Another port may belong to another program, so it
@@ -37,15 +37,15 @@ func (e *Endpoint) checkDialer(spec *routetable.HealthCheck) upstream.Dialer {
 			secure.NextProtos = ALPN(routetable.H2)
 		case spec.Path != "":
 			secure.NextProtos = ALPN(routetable.HTTP1)
-		case e.Address.CheckPort != 0:
+		case e.Configured.CheckPort != 0:
 			secure.NextProtos = nil
 		}
 	}
-	if e.Address.CheckPort == 0 {
-		return e.withProxyHeader(e.node.dialer(e.node.Dialer, e.Place, secure))
+	if e.Configured.CheckPort == 0 {
+		return e.withProxyHeader(e.node.dialer(e.node.Dialer, e.Address, secure))
 	}
-	other := e.Place
-	other.Address = e.checkAddress()
+	other := e.Address
+	other.Configured = e.checkAddress()
 	return e.node.dialer(e.node.Dialer, other, secure)
 }
 
@@ -67,10 +67,10 @@ func checkFailureOf(err error, spec *routetable.HealthCheck) string {
 
 // checkAddress returns the address at which the endpoint is checked. The path of the endpoint's URL belongs to its own port.
 func (e *Endpoint) checkAddress() routetable.Address {
-	if e.Address.CheckPort == 0 {
-		return e.Address
+	if e.Configured.CheckPort == 0 {
+		return e.Configured
 	}
-	a := e.Address
+	a := e.Configured
 	a.BasePath = ""
 	return a.At(a.Host, a.CheckPort)
 }

@@ -87,7 +87,7 @@ func (e *Endpoint) exchangeHTTP2(
 	defer func() { _ = c.Close() }()
 	req := &http.Request{
 		Method: method,
-		URL:    &url.URL{Scheme: e.Scheme(), Host: e.Address.HostPort, Opaque: target},
+		URL:    &url.URL{Scheme: e.Scheme(), Host: e.Configured.HostPort, Opaque: target},
 		Host:   e.checkHost(spec),
 		Header: checkFields(spec, http.Header{"User-Agent": {checkAgent}}),
 	}

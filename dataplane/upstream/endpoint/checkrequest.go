@@ -14,7 +14,7 @@ const checkAgent = "meshgw-check"
 // checkHost returns the Host of a health check; spec may be nil.
 func (e *Endpoint) checkHost(spec *routetable.HealthCheck) string {
 	if spec == nil {
-		return e.Address.HostPort
+		return e.Configured.HostPort
 	}
 	return cmp.Or(spec.Host, e.checkAddress().HostPort)
 }

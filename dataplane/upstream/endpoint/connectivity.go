@@ -123,7 +123,7 @@ func (e *Endpoint) LogConnectivity(now time.Time, upstream string) {
 	}
 	e.node.Log.WithLevel(level).
 		Str("upstream", upstream).
-		Str("endpoint", e.Address.URL).
+		Str("endpoint", e.Configured.URL).
 		Func(e.logAddress).
 		Func(logReason).
 		Msg(event)

@@ -45,7 +45,7 @@ type Node struct {
 // Endpoint is one address of an upstream with its live state. That state outlives changes
 // of the route table. It is safe for concurrent use.
 type Endpoint struct {
-	Place
+	Address
 	State    *failover.Endpoint  // load, breaker, and whether it gets requests
 	Pool     *upstream.Pool      // slots, and connections for HTTP/1.1
 	HTTP2    *upstream.HTTP2Pool // connections for HTTP/2; nil if the upstream uses HTTP/1.1
@@ -65,7 +65,7 @@ type Endpoint struct {
 	checkTLS      *tls.Config            // the TLS settings for that check; nil if the TLS files could not be loaded
 	outside       outsideSettings        // the settings from which HostHeader and Credential were made
 	protocol      routetable.Protocol
-	proxyProtocol int // see routetable.Service; zero for a gateway
+	proxyProtocol int // see routetable.CompiledUpstream; zero for a gateway
 	// http1 opens the connections for WebSockets if an HTTP/2 endpoint does not accept them over HTTP/2. If it is nil,
 	// Pool's dialer is used.
 	http1 upstream.Dialer
@@ -79,17 +79,17 @@ type Endpoint struct {
 
 // New returns the endpoint of a service at p. pending counts the waiting requests of the
 // whole upstream.
-func (n *Node) New(service *routetable.Service, p Place, pending *atomic.Int64) *Endpoint {
-	e := n.newEndpoint(p, cmp.Or(p.Address.Region, n.Region), service, pending)
-	e.Local = n.IsLocal(p.Address)
+func (n *Node) New(service *routetable.CompiledUpstream, p Address, pending *atomic.Int64) *Endpoint {
+	e := n.newEndpoint(p, cmp.Or(p.Configured.Region, n.Region), service, pending)
+	e.Local = n.IsLocal(p.Configured)
 	e.tls = service.TLS
 	e.secrets = versionsOf(service.TLS, n.Secrets)
-	if socket := p.Address.Socket; socket != "" && e.Local && !files.Dirs(n.Dialer.SocketDirs).Contain(socket) {
+	if socket := p.Configured.Socket; socket != "" && e.Local && !files.Dirs(n.Dialer.SocketDirs).Contain(socket) {
 		e.Unusable = dial.ErrSocketNotAllowed.Error()
 		n.Log.Error().
 			Err(dial.ErrSocketNotAllowed).
 			Str("upstream", service.Name).
-			Str("endpoint", p.Address.URL).
+			Str("endpoint", p.Configured.URL).
 			Msg("endpoint disabled")
 	}
 	e.proxyProtocol = service.ProxyProtocol
@@ -100,7 +100,7 @@ func (n *Node) New(service *routetable.Service, p Place, pending *atomic.Int64) 
 		n.Log.Error().
 			Err(err).
 			Str("upstream", service.Name).
-			Str("endpoint", p.Address.URL).
+			Str("endpoint", p.Configured.URL).
 			Msg("endpoint disabled: cannot load its TLS files")
 	}
 	e.configureOutside(service)
@@ -120,11 +120,11 @@ func (n *Node) New(service *routetable.Service, p Place, pending *atomic.Int64) 
 }
 
 // loadTLS prepares TLS for health checks, and returns the TLS settings for requests. They are nil if requests use no TLS.
-func (e *Endpoint) loadTLS(service *routetable.Service) (*tls.Config, error) {
-	if !e.Address.TLS && !checksWithTLS(service) {
+func (e *Endpoint) loadTLS(service *routetable.CompiledUpstream) (*tls.Config, error) {
+	if !e.Configured.TLS && !checksWithTLS(service) {
 		return nil, nil
 	}
-	secure, digest, err := loadTLSConfig(service.TLS, e.Address.Host, service.Protocol, e.node.Secrets)
+	secure, digest, err := loadTLSConfig(service.TLS, e.Configured.Host, service.Protocol, e.node.Secrets)
 	e.tlsFiles = &tlsFiles{digest: digest}
 	if err != nil {
 		return nil, err
@@ -134,20 +134,25 @@ func (e *Endpoint) loadTLS(service *routetable.Service) (*tls.Config, error) {
 		e.checkTLS = secure.Clone()
 		e.checkTLS.ClientSessionCache = nil // the sessions of another port would replace those of the requests
 	}
-	if !e.Address.TLS {
+	if !e.Configured.TLS {
 		return nil, nil
 	}
 	return secure, nil
 }
 
-func checksWithTLS(service *routetable.Service) bool {
+func checksWithTLS(service *routetable.CompiledUpstream) bool {
 	return service.Check != nil && service.Check.TLS
 }
 
-func (n *Node) newEndpoint(p Place, region string, service *routetable.Service, pending *atomic.Int64) *Endpoint {
+func (n *Node) newEndpoint(
+	p Address,
+	region string,
+	service *routetable.CompiledUpstream,
+	pending *atomic.Int64,
+) *Endpoint {
 	now := time.Now()
 	e := &Endpoint{
-		Place:          p,
+		Address:        p,
 		Created:        now,
 		State:          p.newState(now, region),
 		node:           n,
@@ -177,23 +182,23 @@ func (e *Endpoint) connect(dial func(routetable.Protocol) upstream.Dialer) {
 
 // dialer returns a function that connects to p. If the address of its host name is not
 // known yet, it waits for the lookup.
-func (n *Node) dialer(d *dial.Dialer, p Place, secure *tls.Config) upstream.Dialer {
-	if p.Address.Socket != "" {
-		return d.Socket(p.Address.Socket)
+func (n *Node) dialer(d *dial.Dialer, p Address, secure *tls.Config) upstream.Dialer {
+	if p.Configured.Socket != "" {
+		return d.Socket(p.Configured.Socket)
 	}
 	if p.IP.IsValid() {
 		lookup := n.Confirm
 		if lookup == nil {
 			lookup = n.Dialer.Resolve
 		}
-		name := discovery.ConfirmationFor(p.Address.Host, lookup)
+		name := discovery.ConfirmationFor(p.Configured.Host, lookup)
 		return func(ctx context.Context) (net.Conn, error) {
 			return name.Dial(ctx, p.IP, func(ip netip.Addr) (net.Conn, error) {
-				return d.Address(netip.AddrPortFrom(ip, uint16(p.Address.Port)), secure)(ctx)
+				return d.Address(netip.AddrPortFrom(ip, uint16(p.Configured.Port)), secure)(ctx)
 			})
 		}
 	}
-	resolver := discovery.NewResolver(p.Address.Host, uint16(p.Address.Port), n.Dialer.Resolve, n.Spawn)
+	resolver := discovery.NewResolver(p.Configured.Host, uint16(p.Configured.Port), n.Dialer.Resolve, n.Spawn)
 	return d.Host(resolver, secure)
 }
 
@@ -207,7 +212,7 @@ func (e *Endpoint) DialHTTP1(ctx context.Context) (net.Conn, error) {
 
 // Fits reports whether the endpoint can be kept for a service, because it was made for the
 // same protocol, TLS settings and files, Host header and credential.
-func (e *Endpoint) Fits(service *routetable.Service) bool {
+func (e *Endpoint) Fits(service *routetable.CompiledUpstream) bool {
 	if e.protocol != service.Protocol {
 		return false
 	}
@@ -226,12 +231,12 @@ func (e *Endpoint) Fits(service *routetable.Service) bool {
 
 // At returns the endpoint with a Place that differs from its own only in weight and the
 // like. Both share their state.
-func (e *Endpoint) At(p Place) *Endpoint {
-	if e.Place == p {
+func (e *Endpoint) At(p Address) *Endpoint {
+	if e.Address == p {
 		return e
 	}
 	moved := *e
-	moved.Place = p
+	moved.Address = p
 	return &moved
 }
 
@@ -241,7 +246,7 @@ const maxStreams = 8192
 
 // MaxStreams returns how many streams an endpoint may have besides the connections for requests. It returns zero if
 // the upstream sets max_connections, because that limit counts requests and streams together.
-func MaxStreams(service *routetable.Service) int {
+func MaxStreams(service *routetable.CompiledUpstream) int {
 	if service.Spec.MaxConnections > 0 {
 		return 0
 	}
@@ -249,13 +254,13 @@ func MaxStreams(service *routetable.Service) int {
 }
 
 // Configure applies the settings of a service.
-func (e *Endpoint) Configure(service *routetable.Service) {
+func (e *Endpoint) Configure(service *routetable.CompiledUpstream) {
 	e.Pool.Resize(e.Connections(service.MaxConnections))
 	e.Pool.AllowStreams(MaxStreams(service))
 	e.Pool.SetKeepAlive(service.KeepAlive)
 	e.connectTimeout.Store(int64(service.Timeouts.Connect))
 	settings := failover.Settings{
-		Checked: service.Check != nil && !e.Address.SkipCheck,
+		Checked: service.Check != nil && !e.Configured.SkipCheck,
 		Strict:  service.IsStrict(),
 		Breaker: failover.BreakerConfig{
 			Off:      !service.Breaker,
@@ -263,7 +268,7 @@ func (e *Endpoint) Configure(service *routetable.Service) {
 			OpenFor:  service.OpenFor,
 		},
 	}
-	settings.IgnoresErrors = e.Address.SkipCheck && e.Address.Backup > 0
+	settings.IgnoresErrors = e.Configured.SkipCheck && e.Configured.Backup > 0
 	if service.Spec.MaxConnections > 0 { // the default limit leaves out streams, which the balancer counts
 		settings.MaxRequests = e.Connections(service.MaxConnections)
 	}
@@ -290,7 +295,7 @@ func (e *Endpoint) Sweep(now time.Time) {
 
 // Scheme returns the scheme of the endpoint's URL.
 func (e *Endpoint) Scheme() string {
-	if e.Address.TLS {
+	if e.Configured.TLS {
 		return "https"
 	}
 	return "http"
@@ -314,9 +319,9 @@ func (e *Endpoint) Fork() *Endpoint {
 	return &f
 }
 
-func (p Place) newState(now time.Time, region string) *failover.Endpoint {
+func (p Address) newState(now time.Time, region string) *failover.Endpoint {
 	if p.IP.IsValid() {
-		return failover.NewEndpointAt(now, p.Address.URL, p.IP.String(), region)
+		return failover.NewEndpointAt(now, p.Configured.URL, p.IP.String(), region)
 	}
-	return failover.NewEndpoint(now, p.Address.URL, region)
+	return failover.NewEndpoint(now, p.Configured.URL, region)
 }

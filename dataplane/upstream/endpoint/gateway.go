@@ -22,14 +22,14 @@ const (
 // NewGateway returns the gateway called name in another region as an endpoint of a
 // service. dial connects to it by the given protocol.
 func (n *Node) NewGateway(
-	service *routetable.Service,
+	service *routetable.CompiledUpstream,
 	name, hostPort, region string,
 	pending *atomic.Int64,
 	dial func(routetable.Protocol) upstream.Dialer,
 ) *Endpoint {
-	p := Place{
-		Address: routetable.Address{URL: "mesh://" + name, HostPort: hostPort, Region: region, Weight: 1},
-		Sharing: 1,
+	p := Address{
+		Configured: routetable.Address{URL: "mesh://" + name, HostPort: hostPort, Region: region, Weight: 1},
+		Sharing:    1,
 	}
 	e := n.newEndpoint(p, region, service, pending)
 	e.Gateway = name
@@ -40,7 +40,7 @@ func (n *Node) NewGateway(
 
 // ConfigureGateway is Configure for a gateway in front of the given number of endpoints. hasQueue says that the gateway
 // lets forwarded requests wait for max_connections. Otherwise they have to wait at this node.
-func (e *Endpoint) ConfigureGateway(service *routetable.Service, endpoints int, hasQueue bool) {
+func (e *Endpoint) ConfigureGateway(service *routetable.CompiledUpstream, endpoints int, hasQueue bool) {
 	slots := service.MaxConnections
 	streams := MaxStreams(service)
 	if hasQueue && service.Spec.MaxConnections > 0 {

@@ -92,10 +92,15 @@ func (e *Endpoint) IsSettled() bool {
 // UpdateHealth applies what the nodes of the region report on the endpoint, and starts a
 // health check if one is due and this node has to do it. view has the reports; revision
 // changes with them.
-func (e *Endpoint) UpdateHealth(now time.Time, service *routetable.Service, view *failover.View, revision uint64) {
+func (e *Endpoint) UpdateHealth(
+	now time.Time,
+	service *routetable.CompiledUpstream,
+	view *failover.View,
+	revision uint64,
+) {
 	h := e.health
 	spec := service.Check
-	if !e.isUsedDirectly(service) || e.Address.SkipCheck {
+	if !e.isUsedDirectly(service) || e.Configured.SkipCheck {
 		spec = nil
 	}
 	h.mu.Lock()
@@ -152,8 +157,9 @@ func (h *health) keepFailure(
 
 // isUsedDirectly reports whether this node would connect to the endpoint itself to balance requests. A node checks no
 // other endpoints, even if their own region has no node that could check them.
-func (e *Endpoint) isUsedDirectly(service *routetable.Service) bool {
-	isAllowed := service.Failover && (len(service.Regions) == 0 || slices.Contains(service.Regions, e.Address.Region))
+func (e *Endpoint) isUsedDirectly(service *routetable.CompiledUpstream) bool {
+	isAllowed := service.Failover &&
+		(len(service.Regions) == 0 || slices.Contains(service.Regions, e.Configured.Region))
 	return e.Local || (service.Direct && isAllowed)
 }
 
@@ -195,12 +201,12 @@ func (e *Endpoint) needsOwnCheck(now time.Time, spec *routetable.HealthCheck) bo
 // report gets the result of its latest check, which the mesh may not know yet.
 func (e *Endpoint) reports(
 	now time.Time,
-	service *routetable.Service,
+	service *routetable.CompiledUpstream,
 	view *failover.View,
 	check failover.Check,
 ) failover.EndpointReports {
 	interval := CheckInterval(service)
-	reports := view.ReportsOnAddress(now, service.Name, e.Address.URL, e.State.Address(), e.State.Region(), interval)
+	reports := view.ReportsOnAddress(now, service.Name, e.Configured.URL, e.State.Address(), e.State.Region(), interval)
 	if alone := view.IfCutOffFrom(reports.Checkers); alone != nil && service.Check != nil && e.isUsedDirectly(service) {
 		return e.reports(now, service, alone, check)
 	}
@@ -234,7 +240,7 @@ func (e *Endpoint) CheckPartners() []string {
 
 // CheckInterval returns the time between two health checks of a service's endpoints; 0 if
 // it has none.
-func CheckInterval(service *routetable.Service) time.Duration {
+func CheckInterval(service *routetable.CompiledUpstream) time.Duration {
 	if service.Check == nil {
 		return 0
 	}
@@ -337,14 +343,14 @@ func (e *Endpoint) LogState(now time.Time, upstream string) {
 	case last:
 		event = "breaker closed"
 	}
-	e.node.Log.WithLevel(level).Str("upstream", upstream).Str("endpoint", e.Address.URL).Func(e.logAddress).
+	e.node.Log.WithLevel(level).Str("upstream", upstream).Str("endpoint", e.Configured.URL).Func(e.logAddress).
 		Str("state", state.Status.String()).Str("was", last.String()).Str("reason", e.reason(state)).Msg(event)
 }
 
 // Verdict returns what this node reports on the endpoint to others, or false if that is
 // nothing.
 func (e *Endpoint) Verdict(upstream string) (failover.Verdict, bool) {
-	if e.Address.Socket != "" {
+	if e.Configured.Socket != "" {
 		return failover.Verdict{}, false // the same path is another process on every machine
 	}
 	e.health.mu.Lock()

@@ -8,7 +8,7 @@ import (
 )
 
 // StatusOutcome returns the outcome of an attempt with a response.
-func StatusOutcome(status int) failover.Kind {
+func StatusOutcome(status int) failover.OutcomeKind {
 	switch status {
 	case 502, 503, 504:
 		return failover.Unavailable
@@ -17,7 +17,7 @@ func StatusOutcome(status int) failover.Kind {
 }
 
 // ConnectOutcome returns the outcome of an attempt that got no connection.
-func ConnectOutcome(err error) failover.Kind {
+func ConnectOutcome(err error) failover.OutcomeKind {
 	if dial.IsLocalFailure(err) {
 		return failover.Canceled
 	}
@@ -26,7 +26,7 @@ func ConnectOutcome(err error) failover.Kind {
 
 // AdjustForPause returns the outcome to record for an attempt that began at begun. If the
 // process was paused meanwhile, a failure says nothing about the endpoint.
-func (n *Node) AdjustForPause(outcome failover.Kind, begun time.Time) failover.Kind {
+func (n *Node) AdjustForPause(outcome failover.OutcomeKind, begun time.Time) failover.OutcomeKind {
 	if outcome.Failed() && n.Pauses.Since(begun) {
 		return failover.Canceled
 	}

@@ -35,7 +35,7 @@ type outsideSettings struct {
 	secretVersion     uint64
 }
 
-func outsideSettingsOf(service *routetable.Service, secrets files.Secrets) outsideSettings {
+func outsideSettingsOf(service *routetable.CompiledUpstream, secrets files.Secrets) outsideSettings {
 	s := outsideSettings{sendsEndpointHost: service.SendsEndpointHost()}
 	if c := service.Spec.Credentials; c != nil {
 		s.credentials = *c
@@ -45,26 +45,26 @@ func outsideSettingsOf(service *routetable.Service, secrets files.Secrets) outsi
 }
 
 // configureOutside sets HostHeader and Credential. It disables the endpoint if it may not get the credential.
-func (e *Endpoint) configureOutside(service *routetable.Service) {
+func (e *Endpoint) configureOutside(service *routetable.CompiledUpstream) {
 	e.outside = outsideSettingsOf(service, e.node.Secrets)
 	if service.SendsEndpointHost() {
 		defaultPort := ":80"
-		if e.Address.TLS {
+		if e.Configured.TLS {
 			defaultPort = ":443"
 		}
-		e.HostHeader = strings.TrimSuffix(e.Address.HostPort, defaultPort)
+		e.HostHeader = strings.TrimSuffix(e.Configured.HostPort, defaultPort)
 	}
 	c := service.Spec.Credentials
-	if c == nil || e.Address.SRV || e.Address.Set { // a name that has resolved to no address gets no requests
+	if c == nil || e.Configured.SRV || e.Configured.Set { // a name that has resolved to no address gets no requests
 		return
 	}
-	credential, err := boundsecret.Load(e.node.Secrets, service, e.Address)
+	credential, err := boundsecret.Load(e.node.Secrets, service, e.Configured)
 	if err != nil {
 		e.Unusable = err.Error()
 		e.node.Log.Error().
 			Err(err).
 			Str("upstream", service.Name).
-			Str("endpoint", e.Address.URL).
+			Str("endpoint", e.Configured.URL).
 			Msg("endpoint disabled: cannot load its credential")
 		return
 	}

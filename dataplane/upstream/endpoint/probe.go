@@ -31,7 +31,7 @@ func (e *Endpoint) StartProbe() {
 }
 
 // probeConnection opens a connection as a request would, including the handshakes of TLS and HTTP/2, and closes it.
-func (e *Endpoint) probeConnection() failover.Kind {
+func (e *Endpoint) probeConnection() failover.OutcomeKind {
 	ctx, cancel := context.WithTimeout(context.Background(), defaultTimeout)
 	defer cancel()
 	var c interface{ Close() error }
@@ -79,7 +79,7 @@ func withTLSVerdict(connect upstream.Dialer) upstream.Dialer {
 
 // probeGateway sends "OPTIONS *" over the link to a gateway of another region. The gateway answers it itself, so any
 // response shows that its process runs.
-func (e *Endpoint) probeGateway() failover.Kind {
+func (e *Endpoint) probeGateway() failover.OutcomeKind {
 	ctx, cancel := context.WithTimeout(context.Background(), e.State.ProbeTimeout()+e.usualTime())
 	defer cancel()
 	_, err := e.exchange(ctx, nil, "OPTIONS", "*")

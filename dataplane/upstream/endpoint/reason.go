@@ -23,7 +23,7 @@ func (e *Endpoint) NoteError(err error) string {
 	}
 	if last := e.health.mismatch.Swap(&m); last == nil || *last != m {
 		e.node.Log.Warn().
-			Str("endpoint", e.Address.URL).
+			Str("endpoint", e.Configured.URL).
 			Str("reason", string(m)).
 			Msg("endpoint speaks another protocol")
 	}
@@ -32,7 +32,7 @@ func (e *Endpoint) NoteError(err error) string {
 
 // Status returns the state of the endpoint, with a reason for people.
 func (e *Endpoint) Status(now time.Time) failover.State {
-	if e.Address.IsDrained() && e.State.OnlyNew() {
+	if e.Configured.IsDrained() && e.State.OnlyNew() {
 		return failover.State{} // its checks begin when it is undrained
 	}
 	state := e.State.State(now)

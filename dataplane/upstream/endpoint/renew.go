@@ -19,7 +19,7 @@ func (e *Endpoint) Renew(spec *routetable.HealthCheck) bool {
 	h.check = failover.Check{}
 	h.evaluation = Evaluation{}
 	h.mu.Unlock()
-	if spec != nil && !e.Address.SkipCheck {
+	if spec != nil && !e.Configured.SkipCheck {
 		e.State.AwaitFirstCheck(time.Now()) // another endpoint may open the gate before this probe has failed
 	}
 	if !e.IsStarted(spec) {
@@ -33,7 +33,7 @@ func (e *Endpoint) Renew(spec *routetable.HealthCheck) bool {
 // the endpoint's own port, it reports whether the endpoint accepts a connection and keeps it open.
 func (e *Endpoint) IsStarted(spec *routetable.HealthCheck) bool {
 	onlyConnects := spec != nil && spec.Path == "" && spec.GRPC == nil && !e.checksApart(spec)
-	if spec != nil && !e.Address.SkipCheck && !onlyConnects {
+	if spec != nil && !e.Configured.SkipCheck && !onlyConnects {
 		status, err := e.sendCheck(spec)
 		if err != nil || !spec.IsGood(status) {
 			return false

@@ -37,8 +37,8 @@ func GroupSiblings(endpoints []*Endpoint) (groups []Siblings) {
 func (e *Endpoint) IsSibling(o *Endpoint) bool {
 	return e != o &&
 		e.IP.IsValid() && o.IP.IsValid() &&
-		e.Address.URL == o.Address.URL &&
-		e.Address.Region == o.Address.Region
+		e.Configured.URL == o.Configured.URL &&
+		e.Configured.Region == o.Configured.Region
 }
 
 // UpdateReachable takes addresses that cannot be reached out of use while another one can
@@ -64,7 +64,7 @@ func (all Siblings) UpdateReachable(now time.Time) (sharingChanged bool) {
 // exist at these places already, nil for new ones. An address that could never be reached
 // gets no share if another one could: a host may have IPv6 addresses although this node
 // has no IPv6.
-func Share(places []Place, endpoints []*Endpoint) {
+func Share(places []Address, endpoints []*Endpoint) {
 	anyOK := slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return e != nil && e.health.connectivity.ok() })
 	leftOut := func(i int) bool {
 		return anyOK && endpoints[i] != nil && endpoints[i].health.connectivity.neverReached()

@@ -23,7 +23,7 @@ type filesDigest [sha256.Size]byte
 // RereadTLSFiles reads the files in the TLS settings of a service again. Those of its endpoints that were made from other
 // content no longer fit the service. If the files are invalid, the endpoints stay as they are. That is an error only if an
 // endpoint has loaded the files before, because a node may lack the files of upstreams that it does not use.
-func (n *Node) RereadTLSFiles(service *routetable.Service, endpoints []*Endpoint) error {
+func (n *Node) RereadTLSFiles(service *routetable.CompiledUpstream, endpoints []*Endpoint) error {
 	if !slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return e.tlsFiles != nil }) {
 		return nil
 	}

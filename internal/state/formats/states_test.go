@@ -126,7 +126,7 @@ func (s *schema) endpointSets(t *testing.T) {
 }
 
 func (s *schema) nodes(t *testing.T) {
-	node := filled[roster.Node]()
+	node := filled[roster.Report]()
 	r := roster.New(node.ID, node.Incarnation)
 	r.SetSelf(node)
 	changes, _ := r.Changes(10_000)
@@ -138,7 +138,7 @@ func (s *schema) nodes(t *testing.T) {
 		routes_version: 7 routes_digest: "Digest" routes_applied_at: 9 routes_held: 4 routes_held_reason: "HeldReason"
 		routes_refused: "Refused" routes_brings: 6 routes_file: "File" routes_set_aside: "SetAside"
 		public_addresses: "PublicAddresses" dns_zone: "DNSZone" listen_dns: "DNS"`)
-	readsBack(t, node, func(data []byte) (roster.Node, error) {
+	readsBack(t, node, func(data []byte) (roster.Report, error) {
 		other := roster.New("other", 1)
 		err := other.Merge(crdt.Entry{Key: node.ID, Version: 1, Value: data}.Append(nil))
 		got, _ := other.ByName(node.Name)

@@ -10,7 +10,7 @@ import (
 // A Node is encoded as a protobuf message of scalars. This list has the fields in the
 // order of their numbers. A number is never reused. Fields of newer versions are skipped
 // here and forwarded unchanged.
-func (n *Node) fields() protofields.Message {
+func (n *Report) fields() protofields.Message {
 	return protofields.Message{
 		1:  &n.Name,
 		2:  &n.Incarnation,
@@ -42,7 +42,7 @@ func (n *Node) fields() protofields.Message {
 		28: &n.Authority,
 		29: &n.Routes.SetAside,
 		30: &n.Reports,
-		31: &n.LimitMessages,
+		31: &n.Capability,
 		32: &n.PublicAddresses,
 		33: &n.DNSZone,
 		34: &n.Listen.DNS,
@@ -54,7 +54,7 @@ const maxReport = 4096
 
 // encode encodes a report that every node accepts: the longest texts are cut until it is
 // short enough, and invalid numbers are left out.
-func encode(n Node) []byte {
+func encode(n Report) []byte {
 	for most := maxReport; ; most /= 2 {
 		if b := n.append(most); len(b) <= maxReport {
 			return b
@@ -62,17 +62,17 @@ func encode(n Node) []byte {
 	}
 }
 
-func (n Node) append(most int) []byte { return appendFutureField(n.fields().Append(nil, most)) }
+func (n Report) append(most int) []byte { return appendFutureField(n.fields().Append(nil, most)) }
 
-func decode(id string, b []byte) (Node, error) {
-	n := Node{ID: id}
+func decode(id string, b []byte) (Report, error) {
+	n := Report{ID: id}
 	fields := n.fields()
 	for f, err := range protofields.All(b) {
 		if err == nil {
 			err = fields.Set(f, maxReport)
 		}
 		if err != nil {
-			return Node{}, fmt.Errorf("%w: %w", crdt.ErrMalformed, err)
+			return Report{}, fmt.Errorf("%w: %w", crdt.ErrMalformed, err)
 		}
 		n.setFutureField(f.Num)
 	}

@@ -8,4 +8,4 @@ import "google.golang.org/protobuf/encoding/protowire"
 // nextversion: see futureversion.go.
 func appendFutureField(b []byte) []byte { return b }
 
-func (n *Node) setFutureField(protowire.Number) {}
+func (n *Report) setFutureField(protowire.Number) {}

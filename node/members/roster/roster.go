@@ -21,11 +21,11 @@ type Roster struct {
 	incarnation uint32
 	reports     *crdt.Map
 
-	name         atomic.Pointer[string] // this node's name in its last report
-	nodes        atomic.Pointer[[]Node] // nil if byID has changed since
+	name         atomic.Pointer[string]   // this node's name in its last report
+	nodes        atomic.Pointer[[]Report] // nil if byID has changed since
 	revision     atomic.Uint64
 	mu           sync.Mutex        // guards the rebuilding of nodes, and the rest
-	byID         map[string]Node   // the reports, decoded
+	byID         map[string]Report // the reports, decoded
 	order        []string          // keys of byID, as Nodes sorts them; nil if nodes or names have changed since
 	incarnations map[string]uint32 // last seen, by node ID
 }
@@ -36,7 +36,7 @@ func New(self string, incarnation uint32) *Roster {
 	return &Roster{
 		self:         self,
 		incarnation:  incarnation,
-		byID:         map[string]Node{},
+		byID:         map[string]Report{},
 		incarnations: map[string]uint32{},
 		reports: crdt.NewMap(bounds, func(id string, value []byte) error {
 			_, err := decode(id, value)
@@ -49,7 +49,7 @@ func New(self string, incarnation uint32) *Roster {
 // are those given to New. Only one live node can have a name, so reports with this node's
 // name and another ID are deleted, now and whenever they arrive: they are from before this
 // node lost its disk.
-func (r *Roster) SetSelf(n Node) (changed bool) {
+func (r *Roster) SetSelf(n Report) (changed bool) {
 	n.ID = r.self
 	n.Incarnation = r.incarnation
 	if old := r.name.Swap(&n.Name); old == nil || *old != n.Name {
@@ -81,7 +81,7 @@ func (r *Roster) HasSelf() bool {
 }
 
 // IsSelf reports whether n is a report of this node, and not of an earlier node with the same name.
-func (r *Roster) IsSelf(n *Node) bool { return n.ID == r.self }
+func (r *Roster) IsSelf(n *Report) bool { return n.ID == r.self }
 
 // dropFormer deletes the report of id if it has this node's name under another ID.
 func (r *Roster) dropFormer(id string) {
@@ -158,7 +158,7 @@ func (r *Roster) Revision() uint64 { return r.revision.Load() }
 
 // Nodes returns all nodes, sorted by name, then ID. The slice is shared and must not be
 // modified.
-func (r *Roster) Nodes() []Node {
+func (r *Roster) Nodes() []Report {
 	if nodes := r.nodes.Load(); nodes != nil {
 		return *nodes
 	}
@@ -169,7 +169,7 @@ func (r *Roster) Nodes() []Node {
 			return cmp.Or(cmp.Compare(r.byID[a].Name, r.byID[b].Name), cmp.Compare(a, b))
 		})
 	}
-	nodes := make([]Node, len(r.order))
+	nodes := make([]Report, len(r.order))
 	for i, id := range r.order {
 		nodes[i] = r.byID[id]
 	}
@@ -179,7 +179,7 @@ func (r *Roster) Nodes() []Node {
 
 // Find returns the node called name, or nil. It is shared and must not be modified. Several nodes have the same
 // name after a data directory was copied or a machine was replaced; the one that started last is returned.
-func (r *Roster) Find(name string) (found *Node) {
+func (r *Roster) Find(name string) (found *Report) {
 	nodes := r.Nodes()
 	i := sort.Search(len(nodes), func(i int) bool { return nodes[i].Name >= name }) // copies no Node
 	for ; i < len(nodes) && nodes[i].Name == name; i++ {
@@ -191,11 +191,11 @@ func (r *Roster) Find(name string) (found *Node) {
 }
 
 // ByName returns a copy of what Find returns, or false if there is none.
-func (r *Roster) ByName(name string) (Node, bool) {
+func (r *Roster) ByName(name string) (Report, bool) {
 	if n := r.Find(name); n != nil {
 		return *n, true
 	}
-	return Node{}, false
+	return Report{}, false
 }
 
 // Digest implements gossip.State.

@@ -12,7 +12,7 @@ import (
 	"github.com/meshgw/meshgw/node/members/roster"
 )
 
-var sample = roster.Node{
+var sample = roster.Report{
 	Name: "eu-1", Region: "eu", Zone: "a", Weight: 100, Build: "v1", StartedAt: 1_700_000_000_000, Phase: roster.Serving,
 	Listen:    roster.Listen{HTTP: "10.0.0.1:8080", Admin: "127.0.0.1:9901", Gossip: "10.0.0.1:7946", RPC: "127.0.0.1:7373"},
 	Listeners: "http,internal", Authority: "https://acme.example.com/directory", Reports: 1,
@@ -171,7 +171,7 @@ func TestEveryEncodedReportIsAccepted(t *testing.T) {
 		number := func() float64 {
 			return rapid.SampledFrom([]float64{math.NaN(), math.Inf(1), math.Inf(-1), -1, 0.5, math.MaxFloat64}).Draw(rt, "number")
 		}
-		n := roster.Node{
+		n := roster.Report{
 			Name: "a", Region: text(), Zone: text(), Build: text(), Weight: rapid.Int().Draw(rt, "weight"), Listeners: text(),
 			Load:   roster.Load{CPU: number(), RequestsPerSecond: number(), Descriptors: number(), Inflight: rapid.Int().Draw(rt, "inflight")},
 			Routes: roster.Routes{HeldReason: text(), Refused: text(), File: text()},

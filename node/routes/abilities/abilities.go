@@ -25,7 +25,7 @@ import (
 type Node struct {
 	Region string
 	// Missing returns what the node's settings lack for a rule.
-	Missing func(*routetable.Rule) []string
+	Missing func(*routetable.CompiledRoute) []string
 	InUse   *routetable.Table
 
 	// Secrets finds the secrets that are stored in the mesh.
@@ -38,7 +38,7 @@ type Node struct {
 
 // Lacks returns what the node lacks for rules and upstreams that it does not serve yet: files,
 // listeners, and addresses of host names. It connects to none of them.
-func (n Node) Lacks(rules []*routetable.Rule, upstreams []*routetable.Service) []api.Mistake {
+func (n Node) Lacks(rules []*routetable.CompiledRoute, upstreams []*routetable.CompiledUpstream) []api.Mistake {
 	return slices.Concat(
 		n.forRules(rules),
 		n.tlsFiles(upstreams),
@@ -48,7 +48,7 @@ func (n Node) Lacks(rules []*routetable.Rule, upstreams []*routetable.Service) [
 	)
 }
 
-func (n Node) forRules(rules []*routetable.Rule) (problems []api.Mistake) {
+func (n Node) forRules(rules []*routetable.CompiledRoute) (problems []api.Mistake) {
 	read := map[string]error{} // by field and file, because each field expects other content
 	for _, rule := range rules {
 		object := rule.Spec.ID().String()
@@ -75,7 +75,7 @@ func (n Node) forRules(rules []*routetable.Rule) (problems []api.Mistake) {
 }
 
 // tlsFiles checks the files of upstreams whose endpoints or health checks use TLS.
-func (n Node) tlsFiles(upstreams []*routetable.Service) (problems []api.Mistake) {
+func (n Node) tlsFiles(upstreams []*routetable.CompiledUpstream) (problems []api.Mistake) {
 	read := map[routetable.UpstreamTLS]error{}
 	for _, u := range upstreams {
 		isForCheck := u.Check != nil && u.Check.TLS
@@ -95,7 +95,7 @@ func (n Node) tlsFiles(upstreams []*routetable.Service) (problems []api.Mistake)
 }
 
 // upstreamCredentials checks that the secrets of upstreams exist, and may be sent to their endpoints.
-func (n Node) upstreamCredentials(upstreams []*routetable.Service) (problems []api.Mistake) {
+func (n Node) upstreamCredentials(upstreams []*routetable.CompiledUpstream) (problems []api.Mistake) {
 	for _, u := range upstreams {
 		if u.Spec.Credentials == nil {
 			continue
@@ -118,15 +118,15 @@ const (
 
 // addresses looks up the host names of endpoints that this node would connect to, unless the
 // table in service has them already.
-func (n Node) addresses(upstreams []*routetable.Service) (problems []api.Mistake) {
+func (n Node) addresses(upstreams []*routetable.CompiledUpstream) (problems []api.Mistake) {
 	known := map[string]bool{}
-	for _, u := range n.InUse.Services() {
+	for _, u := range n.InUse.CompiledUpstreams() {
 		for _, e := range u.Endpoints {
 			known[e.Host] = true
 		}
 	}
 	type name struct {
-		upstream *routetable.Service
+		upstream *routetable.CompiledUpstream
 		endpoint routetable.Address
 		err      error
 	}

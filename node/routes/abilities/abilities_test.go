@@ -50,7 +50,7 @@ routes:
 	looked := make(chan string, 9)
 	n := Node{
 		Region: "eu", InUse: compiled(t, `{upstreams: [{name: old, endpoints: ["http://served"]}], routes: [{name: r, upstream: old}]}`),
-		Missing: func(r *routetable.Rule) []string {
+		Missing: func(r *routetable.CompiledRoute) []string {
 			if r.Name == "inner" {
 				return []string{"no node has a listener inner"}
 			}
@@ -71,7 +71,7 @@ routes:
 		},
 	}
 	var got []string
-	for _, m := range n.Lacks(table.Rules(), table.Services()) {
+	for _, m := range n.Lacks(table.CompiledRoutes(), table.CompiledUpstreams()) {
 		got = append(got, strings.ReplaceAll(m.Object+" "+m.Field+" "+m.Detail, dir, "DIR"))
 	}
 	want := []string{

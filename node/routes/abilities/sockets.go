@@ -16,7 +16,7 @@ import (
 
 // sockets checks the unix sockets that this node would connect to. A socket that the settings do not
 // allow is an error. Any other problem is a warning, because the service may start later.
-func (n Node) sockets(upstreams []*routetable.Service) (problems []api.Mistake) {
+func (n Node) sockets(upstreams []*routetable.CompiledUpstream) (problems []api.Mistake) {
 	for _, u := range upstreams {
 		for _, e := range u.Endpoints {
 			if e.Socket == "" || (e.Region != "" && e.Region != n.Region) {

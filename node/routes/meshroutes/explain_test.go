@@ -19,7 +19,7 @@ import (
 func routesOf(t *testing.T, node, route string) *routes.Routes {
 	t.Helper()
 	r, err := routes.Open(routes.Config{
-		Node: node, Alone: true, Now: time.Now, Unsupported: func(*routetable.Rule) []string { return nil },
+		Node: node, Alone: true, Now: time.Now, Unsupported: func(*routetable.CompiledRoute) []string { return nil },
 	}, openTestDir(t), zerolog.Nop())
 	if err == nil {
 		_, err = r.Apply(t.Context(), []byte("routes: [{name: "+route+", respond: {status: 200}}]"), api.ApplyOptions{})

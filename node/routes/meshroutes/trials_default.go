@@ -163,7 +163,11 @@ func (m Routes) tryFile(p *routes.Proposal, question []byte, author string) erro
 	}
 	if question != nil {
 		if err := obstacle(m.callAll, question); err != nil {
-			return routes.PendingErrorf(api.PendingAwaitsNodes, "the change waits until all nodes can serve it: %w", err)
+			return routes.PendingErrorf(
+				api.PendingAwaitsNodes,
+				"the change waits until all nodes can serve it: %w",
+				err,
+			)
 		}
 	}
 	plan := m.trials.UsualPlan(p.Trial)

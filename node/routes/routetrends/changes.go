@@ -139,7 +139,7 @@ func (c *change) fallbacks(table *routetable.Table, route string) []string {
 
 // changesOf returns the changes that concern a route.
 func changesOf(route string, table *routetable.Table, changes []*change) (all []trend.Change) {
-	rule := table.Rule(route) // nil if the route does not exist any more
+	rule := table.CompiledRoute(route) // nil if the route does not exist any more
 	for _, c := range changes {
 		action := c.actions[routetable.ID{Kind: routetable.KindRoute, Name: route}]
 		switch {
@@ -160,14 +160,14 @@ func changesOf(route string, table *routetable.Table, changes []*change) (all []
 }
 
 // affects reports whether c edits the access rules, or an object that rule uses. rule may be nil.
-func (c *change) affects(rule *routetable.Rule) bool {
+func (c *change) affects(rule *routetable.CompiledRoute) bool {
 	return rule != nil && (c.editsAccess || c.editsPartOf(rule))
 }
 
 // editsPartOf reports whether c changes an upstream or a limit that a route uses.
-func (c *change) editsPartOf(rule *routetable.Rule) bool {
+func (c *change) editsPartOf(rule *routetable.CompiledRoute) bool {
 	edits := func(kind, name string) bool { return c.actions[routetable.ID{Kind: kind, Name: name}] != "" }
 	editsUpstream := func(t routetable.Target) bool { return edits(routetable.KindUpstream, t.Upstream.Name) }
-	editsLimit := func(l *routetable.LimitRule) bool { return edits(routetable.KindLimit, l.Name) }
+	editsLimit := func(l *routetable.CompiledLimit) bool { return edits(routetable.KindLimit, l.Name) }
 	return slices.ContainsFunc(rule.Targets, editsUpstream) || slices.ContainsFunc(rule.Limits, editsLimit)
 }

@@ -15,7 +15,7 @@ type scope struct {
 
 // fallbacks returns the other routes that can get the requests which a route had in its former scope.
 func fallbacks(table *routetable.Table, route string, former scope) (names []string) {
-	for _, rule := range table.Rules() {
+	for _, rule := range table.CompiledRoutes() {
 		if rule.Name != route && former.sharesHost(rule.Spec.Hosts) && former.isCoveredBy(rule.Spec.Match) {
 			names = append(names, rule.Name)
 		}

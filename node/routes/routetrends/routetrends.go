@@ -98,7 +98,7 @@ func (r Reporter) trends(now time.Time, changes []*change) []trend.Route {
 		return changesOf(route, r.Table, changes)
 	})
 	for i := range routes {
-		if rule := r.Table.Rule(routes[i].Name); rule != nil {
+		if rule := r.Table.CompiledRoute(routes[i].Name); rule != nil {
 			routes[i].TCP = rule.TCP
 			if len(rule.Targets) == 1 {
 				routes[i].Upstream = rule.Targets[0].Upstream.Name

@@ -18,7 +18,7 @@ type Group struct {
 }
 
 // GroupOf returns the group of a tenant.
-func GroupOf(t *routetable.TenantRule) Group { return Group{t.Plan, t.Cell, t.Regions} }
+func GroupOf(t *routetable.CompiledTenant) Group { return Group{t.Plan, t.Cell, t.Regions} }
 
 // Counts has the number of tenants in each group.
 type Counts map[Group]int
@@ -33,10 +33,10 @@ func (c Counts) Add(g Group, change int) {
 
 // Gaps describes up to limit cases in which a route must respond with 503 to tenants that it admits. stored counts
 // stored tenants, and inTable has tenants of the table.
-func Gaps(table *routetable.Table, stored Counts, inTable []*routetable.TenantRule, limit int) (gaps []string) {
+func Gaps(table *routetable.Table, stored Counts, inTable []*routetable.CompiledTenant, limit int) (gaps []string) {
 	all := candidatesOf(stored, inTable)
 	withRegions := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return !c.Regions.IsRestricted() })
-	for _, rule := range table.Rules() {
+	for _, rule := range table.CompiledRoutes() {
 		affected := withRegions
 		if rule.Spec.RoutesByTenant() {
 			affected = all
@@ -54,13 +54,13 @@ func Gaps(table *routetable.Table, stored Counts, inTable []*routetable.TenantRu
 
 // candidate represents count tenants that all routes treat alike.
 type candidate struct {
-	*routetable.TenantRule
+	*routetable.CompiledTenant
 	count int
 }
 
-func candidatesOf(stored Counts, inTable []*routetable.TenantRule) (all []candidate) {
+func candidatesOf(stored Counts, inTable []*routetable.CompiledTenant) (all []candidate) {
 	for g, count := range stored {
-		t := &routetable.TenantRule{StoredID: "any", Plan: g.Plan, Cell: g.Cell, Regions: g.Regions}
+		t := &routetable.CompiledTenant{StoredID: "any", Plan: g.Plan, Cell: g.Cell, Regions: g.Regions}
 		all = append(all, candidate{t, count})
 	}
 	for _, t := range inTable {
@@ -69,13 +69,13 @@ func candidatesOf(stored Counts, inTable []*routetable.TenantRule) (all []candid
 	return all
 }
 
-func gapsOf(table *routetable.Table, rule *routetable.Rule, candidates []candidate) (gaps []string) {
+func gapsOf(table *routetable.Table, rule *routetable.CompiledRoute, candidates []candidate) (gaps []string) {
 	byReason := map[string]int{}
 	for _, c := range candidates {
-		if !rule.AdmitsTenant(c.TenantRule) || !canIdentify(table, rule, c.TenantRule) {
+		if !rule.AdmitsTenant(c.CompiledTenant) || !canIdentify(table, rule, c.CompiledTenant) {
 			continue
 		}
-		if why := rule.WhyUnserved(c.TenantRule); why != "" {
+		if why := rule.WhyUnserved(c.CompiledTenant); why != "" {
 			byReason[why] += c.count
 		}
 	}
@@ -91,7 +91,7 @@ func gapsOf(table *routetable.Table, rule *routetable.Rule, candidates []candida
 
 // canIdentify reports whether a route can recognize the requests of a tenant. An open route admits every tenant of the
 // table, but reads neither keys nor tokens.
-func canIdentify(table *routetable.Table, rule *routetable.Rule, t *routetable.TenantRule) bool {
+func canIdentify(table *routetable.Table, rule *routetable.CompiledRoute, t *routetable.CompiledTenant) bool {
 	if t.IsStored() {
 		return true
 	}

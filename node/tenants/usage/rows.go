@@ -24,16 +24,16 @@ type Report struct {
 
 // listedLimit is a limit that counts by tenant alone for the whole mesh.
 type listedLimit struct {
-	*routetable.LimitRule
-	routes []*routetable.Rule // the routes that list the limit
-	rates  []rate             // the base rate, and then those of plan_rates
+	*routetable.CompiledLimit
+	routes []*routetable.CompiledRoute // the routes that list the limit
+	rates  []rate                      // the base rate, and then those of plan_rates
 }
 
 // rate is one rate of a limit, which has counts of its own.
 type rate struct {
 	name  string // of the limit
 	plan  string // empty unless the rate is in plan_rates
-	rule  *routetable.LimitRule
+	rule  *routetable.CompiledLimit
 	quota *quota.Limit
 	text  string // as in the route file
 
@@ -41,8 +41,8 @@ type rate struct {
 }
 
 func newReport(limiter Limiter, table *routetable.Table, month billing.Month) *Report {
-	routes := map[string][]*routetable.Rule{}
-	for _, route := range table.Rules() {
+	routes := map[string][]*routetable.CompiledRoute{}
+	for _, route := range table.CompiledRoutes() {
 		for _, l := range route.Limits {
 			routes[l.Name] = append(routes[l.Name], route)
 		}
@@ -52,7 +52,7 @@ func newReport(limiter Limiter, table *routetable.Table, month billing.Month) *R
 		if !l.CountsByTenantAlone() || l.PerNode || !l.Spec.HasMonthlyRate() {
 			continue
 		}
-		listed := &listedLimit{LimitRule: l, routes: routes[l.Name]}
+		listed := &listedLimit{CompiledLimit: l, routes: routes[l.Name]}
 		listed.rates = []rate{listed.newRate(l, "")}
 		for _, plan := range slices.Sorted(maps.Keys(l.PlanRates)) {
 			listed.rates = append(listed.rates, listed.newRate(l.PlanRates[plan], plan))
@@ -62,7 +62,7 @@ func newReport(limiter Limiter, table *routetable.Table, month billing.Month) *R
 	return r
 }
 
-func (l *listedLimit) newRate(rule *routetable.LimitRule, plan string) rate {
+func (l *listedLimit) newRate(rule *routetable.CompiledLimit, plan string) rate {
 	return rate{
 		name:  l.Name,
 		plan:  plan,
@@ -74,16 +74,16 @@ func (l *listedLimit) newRate(rule *routetable.LimitRule, plan string) rate {
 }
 
 // appliesTo reports whether the tenant's next requests can count at this rate.
-func (r *rate) appliesTo(t *routetable.TenantRule) bool {
+func (r *rate) appliesTo(t *routetable.CompiledTenant) bool {
 	if r.limit == nil {
 		return true
 	}
-	admits := func(route *routetable.Rule) bool { return route.AdmitsTenant(t) }
+	admits := func(route *routetable.CompiledRoute) bool { return route.AdmitsTenant(t) }
 	return r.limit.For(t) == r.rule && slices.ContainsFunc(r.limit.routes, admits)
 }
 
 // ratesOf returns all rates at which the tenant may have been counted, whatever its plan is today.
-func (r *Report) ratesOf(t *routetable.TenantRule) (rates []rate) {
+func (r *Report) ratesOf(t *routetable.CompiledTenant) (rates []rate) {
 	for _, l := range r.limits {
 		rates = append(rates, l.rates...)
 		if own := l.TenantRates[t.Name]; own != nil && !t.IsStored() {
@@ -99,7 +99,7 @@ func (r *Report) ratesOf(t *routetable.TenantRule) (rates []rate) {
 }
 
 // keysOf yields the tenant's key for each of its monthly rates.
-func (r *Report) keysOf(t *routetable.TenantRule) iter.Seq2[rate, quota.Key] {
+func (r *Report) keysOf(t *routetable.CompiledTenant) iter.Seq2[rate, quota.Key] {
 	return func(yield func(rate, quota.Key) bool) {
 		identity := t.AppendIdentity(nil)
 		start := r.month.Start()
@@ -116,7 +116,7 @@ func (r *Report) keysOf(t *routetable.TenantRule) iter.Seq2[rate, quota.Key] {
 }
 
 // quotasOf yields the tenant's usage of each rate that it has used, or that applies to it today.
-func (r *Report) quotasOf(t *routetable.TenantRule) iter.Seq[api.TenantQuota] {
+func (r *Report) quotasOf(t *routetable.CompiledTenant) iter.Seq[api.TenantQuota] {
 	return func(yield func(api.TenantQuota) bool) {
 		period := r.month.Period(t.BillingDay)
 		for rate, key := range r.keysOf(t) {

@@ -27,7 +27,7 @@ type Limiter interface {
 // StoredTenants are the tenants that the mesh keeps outside the route table.
 type StoredTenants interface {
 	// RulesAfter returns up to limit tenants whose names come after a name, in order.
-	RulesAfter(name string, limit int) ([]*routetable.TenantRule, error)
+	RulesAfter(name string, limit int) ([]*routetable.CompiledTenant, error)
 }
 
 // Open returns the report of a month, such as 2027-01. An empty text means the current month. Errors are *api.Problem.
@@ -45,7 +45,7 @@ func Open(limiter Limiter, table *routetable.Table, monthText string) (*Report, 
 }
 
 // Tenant returns the usage of one tenant.
-func (r *Report) Tenant(t *routetable.TenantRule) api.TenantUsage {
+func (r *Report) Tenant(t *routetable.CompiledTenant) api.TenantUsage {
 	usage := api.TenantUsage{Tenant: t.Name, Plan: t.Plan, Month: r.month.String(), Limits: []api.TenantQuota{}}
 	usage.Incomplete, usage.Warnings = r.omissions()
 	usage.Limits = slices.AppendSeq(usage.Limits, r.quotasOf(t))
@@ -94,16 +94,16 @@ func (r *Report) omissions() (isIncomplete bool, warnings []string) {
 }
 
 // tenantsAfter returns up to limit tenants of both kinds, in order. As for requests, the route table wins a name.
-func (r *Report) tenantsAfter(stored StoredTenants, after string, limit int) ([]*routetable.TenantRule, error) {
+func (r *Report) tenantsAfter(stored StoredTenants, after string, limit int) ([]*routetable.CompiledTenant, error) {
 	ofStore, err := stored.RulesAfter(after, limit)
 	if err != nil {
 		return nil, err
 	}
-	isBefore := func(t *routetable.TenantRule) bool { return t.Name <= after }
+	isBefore := func(t *routetable.CompiledTenant) bool { return t.Name <= after }
 	ofTable := slices.DeleteFunc(slices.Clone(r.table.Tenants()), isBefore)
 	all := slices.Concat(ofTable[:min(limit, len(ofTable))], ofStore)
-	slices.SortStableFunc(all, func(a, b *routetable.TenantRule) int { return strings.Compare(a.Name, b.Name) })
-	all = slices.CompactFunc(all, func(a, b *routetable.TenantRule) bool { return a.Name == b.Name })
+	slices.SortStableFunc(all, func(a, b *routetable.CompiledTenant) int { return strings.Compare(a.Name, b.Name) })
+	all = slices.CompactFunc(all, func(a, b *routetable.CompiledTenant) bool { return a.Name == b.Name })
 	return all[:min(limit, len(all))], nil
 }
 
@@ -119,7 +119,7 @@ func (r *Report) unlisted(stored StoredTenants) (totals []api.UnlistedUsage, err
 			delete(counts, key)
 		}
 	}
-	limitOf := map[uint64]*routetable.LimitRule{}
+	limitOf := map[uint64]*routetable.CompiledLimit{}
 	for _, l := range r.table.Limits() {
 		for _, rule := range append(l.OwnRates(), l) {
 			limitOf[limits.RateOf(rule).RecordID()] = l

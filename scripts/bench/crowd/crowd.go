@@ -61,15 +61,15 @@ func newCrowd(o options) (*crowd, error) {
 		id := fmt.Sprintf("%032x", i+1)
 		at := p.ip.String()
 		own := roster.New(id, 1)
-		own.SetSelf(roster.Node{
-			Name:          p.name,
-			Region:        p.region,
-			Weight:        100,
-			Build:         "v1.0.0",
-			StartedAt:     1,
-			Phase:         roster.Serving,
-			Reports:       roster.NewestReports,
-			LimitMessages: roster.LimitPlans,
+		own.SetSelf(roster.Report{
+			Name:       p.name,
+			Region:     p.region,
+			Weight:     100,
+			Build:      "v1.0.0",
+			StartedAt:  1,
+			Phase:      roster.Serving,
+			Reports:    roster.NewestReports,
+			Capability: roster.LimitPlans,
 			Listen: roster.Listen{
 				HTTP:   at + ":8080",
 				Admin:  at + ":9901",

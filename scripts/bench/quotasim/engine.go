@@ -14,7 +14,7 @@ type quotaLimiter struct {
 	incarnations      []uint32
 	knownIncarnations [][]uint32      // by node: which incarnation of each other node it knows
 	nextPoll          []time.Duration // by engine
-	asks              []quota.Ask
+	asks              []quota.Cost
 	out               quota.Output
 }
 
@@ -29,7 +29,7 @@ func (m *quotaLimiter) start(s *sim) {
 	secret[0] = byte(s.seed)
 	secret[1] = byte(s.seed >> 8)
 	secret[2] = 1
-	m.asks = []quota.Ask{{Limit: l, Key: secret.Key(l, nil), Cost: s.cost}}
+	m.asks = []quota.Cost{{Limit: l, Key: secret.Key(l, nil), Amount: s.cost}}
 	m.engines = make([]*quota.Engine, s.nodes)
 	m.incarnations = make([]uint32, s.nodes)
 	m.nextPoll = make([]time.Duration, s.nodes)

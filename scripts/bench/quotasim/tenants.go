@@ -14,7 +14,7 @@ import (
 // distribution.
 type tenantLimiter struct {
 	quotaLimiter
-	perTenant  []quota.Ask
+	perTenant  []quota.Cost
 	cumulative []float64 // popularity of the tenants up to each
 	rng        *rand.Rand
 }
@@ -29,7 +29,7 @@ func (m *tenantLimiter) start(s *sim) {
 		sum += 1 / float64(i+1)
 		m.cumulative = append(m.cumulative, sum)
 		key := secret.Key(m.asks[0].Limit, binary.BigEndian.AppendUint32(nil, uint32(i)))
-		m.perTenant = append(m.perTenant, quota.Ask{Limit: m.asks[0].Limit, Key: key})
+		m.perTenant = append(m.perTenant, quota.Cost{Limit: m.asks[0].Limit, Key: key})
 	}
 }
 

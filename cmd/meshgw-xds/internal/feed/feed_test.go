@@ -37,7 +37,7 @@ func mesh(names ...string) *translate.Mesh {
 	m := &translate.Mesh{Region: "eu", Upstreams: map[string]*translate.Upstream{}}
 	m.Table, _ = routetable.Compile(spec)
 	for _, name := range names {
-		m.Upstreams[name] = &translate.Upstream{Service: m.Table.Service(name)}
+		m.Upstreams[name] = &translate.Upstream{CompiledUpstream: m.Table.CompiledUpstream(name)}
 	}
 	return m
 }

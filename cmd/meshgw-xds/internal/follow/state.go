@@ -16,7 +16,7 @@ import (
 func (f *Follower) mesh(status *api.Status) *translate.Mesh {
 	m := &translate.Mesh{Region: status.Node.Region, Table: f.table, Upstreams: map[string]*translate.Upstream{}}
 	served := slices.DeleteFunc(slices.Clone(status.Upstreams), func(u api.Upstream) bool {
-		return f.table.Service(u.Name) == nil || !slices.Contains(f.names, u.Name)
+		return f.table.CompiledUpstream(u.Name) == nil || !slices.Contains(f.names, u.Name)
 	})
 	names := map[string]bool{}
 	for _, u := range served {
@@ -28,7 +28,7 @@ func (f *Follower) mesh(status *api.Status) *translate.Mesh {
 	}
 	f.hosts.SetNames(names)
 	for _, from := range served {
-		to := &translate.Upstream{Service: f.table.Service(from.Name)}
+		to := &translate.Upstream{CompiledUpstream: f.table.CompiledUpstream(from.Name)}
 		for _, r := range from.Regions {
 			to.Order = append(to.Order, r.Region)
 		}
@@ -74,7 +74,7 @@ func (f *Follower) places(e *api.Endpoint) (all []translate.Endpoint) {
 
 // noteLeftOut logs the upstreams and endpoints that clients can't call with this table.
 func (f *Follower) noteLeftOut(status *api.Status) {
-	exists := func(name string) bool { return f.table.Service(name) != nil }
+	exists := func(name string) bool { return f.table.CompiledUpstream(name) != nil }
 	missing := slices.DeleteFunc(slices.Clone(f.names), exists)
 	if len(missing) > 0 {
 		f.log.Warn().Strs("upstreams", missing).Msg("--upstreams names upstreams that the route table does not have")
@@ -104,7 +104,7 @@ func (f *Follower) noteLeftOut(status *api.Status) {
 func (f *Follower) noteDifferences() {
 	var all []translate.Difference
 	for _, name := range f.names {
-		if s := f.table.Service(name); s != nil {
+		if s := f.table.CompiledUpstream(name); s != nil {
 			all = append(all, translate.Differences(s)...)
 		}
 	}

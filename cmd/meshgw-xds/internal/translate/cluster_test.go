@@ -12,7 +12,7 @@ import (
 func upstream(t *testing.T, settings string) *translate.Upstream {
 	t.Helper()
 	table := compile(t, `upstreams: [{name: a, endpoints: ["http://10.0.0.1"], `+settings+`}]`)
-	return &translate.Upstream{Service: table.Service("a"), Order: []string{"eu", "us"}}
+	return &translate.Upstream{CompiledUpstream: table.CompiledUpstream("a"), Order: []string{"eu", "us"}}
 }
 
 func TestClientsNeitherEjectEndpointsNorLimitConcurrentCalls(t *testing.T) {
@@ -57,7 +57,7 @@ func TestSettingsThatClientsDoNotApplyAreReported(t *testing.T) {
 		"retries: {budget_percent: 5}":                                       "retries.budget_percent",
 	} {
 		var got []string
-		for _, d := range translate.Differences(upstream(t, settings).Service) {
+		for _, d := range translate.Differences(upstream(t, settings).CompiledUpstream) {
 			got = append(got, d.Setting)
 		}
 		if strings.Join(got, " ") != want {
@@ -73,7 +73,7 @@ upstreams:
   - {name: a, endpoints: ["http://10.0.0.1"], retries: {attempts: 3}}
   - {name: b, endpoints: ["http://10.0.0.2"], balance: {policy: consistent_hash, hash: {header: X-User}}}
 routes: [{name: r, hosts: [api.example.com], split: [{upstream: a, weight: 1}, {upstream: b, weight: 1}], mirror: {upstream: a, percent: 1}}]`)
-	m := translate.Mesh{Table: table, Upstreams: map[string]*translate.Upstream{"a": {Service: table.Service("a")}, "b": {Service: table.Service("b")}}}
+	m := translate.Mesh{Table: table, Upstreams: map[string]*translate.Upstream{"a": {CompiledUpstream: table.CompiledUpstream("a")}, "b": {CompiledUpstream: table.CompiledUpstream("b")}}}
 	target := m.Target("api.example.com")
 	action := routesOf(t, target)[0].GetRoute()
 	if hash := action.GetHashPolicy(); action.GetRetryPolicy() != nil || len(hash) != 1 || hash[0].GetHeader().GetHeaderName() != "x-user" {
@@ -87,7 +87,7 @@ routes: [{name: r, hosts: [api.example.com], split: [{upstream: a, weight: 1}, {
 func TestADrainThatKeepsSessionsIsReported(t *testing.T) {
 	t.Parallel()
 	table := compile(t, `upstreams: [{name: a, balance: {sticky: {}}, endpoints: ["http://10.0.0.1", {url: "http://10.0.0.2", weight: 0, keep_sessions: true}]}]`)
-	if d := translate.Differences(table.Service("a")); len(d) == 0 || d[0].Setting != "endpoints.keep_sessions" {
+	if d := translate.Differences(table.CompiledUpstream("a")); len(d) == 0 || d[0].Setting != "endpoints.keep_sessions" {
 		t.Errorf("got %v", d)
 	}
 }

@@ -58,7 +58,7 @@ func (d *differences) addOthers(prefix string, settings any, handled ...string) 
 }
 
 // Differences returns the settings of an upstream that clients do not apply as nodes do.
-func Differences(s *routetable.Service) []Difference {
+func Differences(s *routetable.CompiledUpstream) []Difference {
 	d := differences{object: "upstream/" + s.Name}
 	d.addOthers("", s.Spec,
 		"name", "protocol", "endpoints", "balance", "failover", "health_check", "retries", "ignore_warnings")
@@ -79,7 +79,7 @@ func Differences(s *routetable.Service) []Difference {
 	return d.all
 }
 
-func (d *differences) addBalance(s *routetable.Service) {
+func (d *differences) addBalance(s *routetable.CompiledUpstream) {
 	d.addOthers("balance.", s.Spec.Balance, "policy", "hash")
 	switch s.Balance {
 	case routetable.EWMA:
@@ -97,7 +97,7 @@ func (d *differences) addBalance(s *routetable.Service) {
 }
 
 // addRetries reports on written, the retries of the object. ofRoute is nil for an upstream.
-func (d *differences) addRetries(s *routetable.Service, written, ofRoute *routetable.Retries) {
+func (d *differences) addRetries(s *routetable.CompiledUpstream, written, ofRoute *routetable.Retries) {
 	if written == nil {
 		return
 	}
@@ -117,7 +117,7 @@ func (d *differences) addRetries(s *routetable.Service, written, ofRoute *routet
 }
 
 // routeDifferences returns the differences of a route that clients follow.
-func routeDifferences(r *routetable.Rule) []Difference {
+func routeDifferences(r *routetable.CompiledRoute) []Difference {
 	d := differences{object: "route/" + r.Name}
 	d.addOthers("", r.Spec,
 		"name", "hosts", "match", "listeners", "tls", "upstream", "split", "retries", "created", "precedence",

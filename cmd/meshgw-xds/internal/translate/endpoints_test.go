@@ -62,7 +62,7 @@ func TestRegionsShareCallsAsAtTheNodes(t *testing.T) {
 		"no failover, none there": {"failover: {enabled: false}", "eu", []string{"us 100+"}, ""},
 	} {
 		table := compile(t, `upstreams: [{name: a, endpoints: ["http://10.0.0.1"], `+tt.settings+`}]`)
-		u := translate.Upstream{Service: table.Service("a"), Order: []string{"eu", "us", "ap"}}
+		u := translate.Upstream{CompiledUpstream: table.CompiledUpstream("a"), Order: []string{"eu", "us", "ap"}}
 		for i, text := range tt.endpoints {
 			u.Endpoints = append(u.Endpoints, endpoint(i+1, text))
 		}
@@ -84,7 +84,7 @@ func TestRegionsShareCallsAsAtTheNodes(t *testing.T) {
 // Clients refuse everything if an address is there twice.
 func TestAnAddressIsThereOnce(t *testing.T) {
 	t.Parallel()
-	u := translate.Upstream{Service: compile(t, `upstreams: [{name: a, endpoints: ["http://10.0.0.1"]}]`).Service("a"), Order: []string{"eu", "us"}}
+	u := translate.Upstream{CompiledUpstream: compile(t, `upstreams: [{name: a, endpoints: ["http://10.0.0.1"]}]`).CompiledUpstream("a"), Order: []string{"eu", "us"}}
 	u.Endpoints = []translate.Endpoint{endpoint(1, "eu 100+"), endpoint(1, "us 100+"), endpoint(1, "eu 50+"), endpoint(2, "ap 100+")}
 	u.Order = append(u.Order, "ap")
 	all := u.Assignment("eu").GetEndpoints()

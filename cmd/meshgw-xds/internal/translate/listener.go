@@ -41,8 +41,8 @@ type Target struct {
 func (m *Mesh) Target(name string) Target {
 	if u := m.Upstreams[name]; u != nil {
 		to := toCluster(name)
-		to.RetryPolicy = retryPolicy(clientAttempts(u.Service, nil))
-		to.HashPolicy = hashPolicy(u.Service)
+		to.RetryPolicy = retryPolicy(clientAttempts(u.CompiledUpstream, nil))
+		to.HashPolicy = hashPolicy(u.CompiledUpstream)
 		return Target{Listener: apiListener(name, "*", allCalls(to))}
 	}
 	var found []candidate
@@ -79,7 +79,7 @@ func (m *Mesh) Target(name string) Target {
 // name. Without a listener, clients would wait for 15 seconds.
 func (m *Mesh) unknown(name string) Target {
 	why := "there is no upstream or host of this name"
-	if m.Table.Service(name) != nil {
+	if m.Table.CompiledUpstream(name) != nil {
 		why = "--upstreams does not name it"
 	}
 	// Some libraries reject a virtual host without a route.

@@ -98,7 +98,7 @@ func TestCallsFollowTheRoutesThatNodesFollow(t *testing.T) {
 	for range 1000 {
 		spec := randomTable(some)
 		table, _ := routetable.Compile(spec)
-		m := translate.Mesh{Table: table, Upstreams: map[string]*translate.Upstream{"up": {Service: table.Service("up")}}}
+		m := translate.Mesh{Table: table, Upstreams: map[string]*translate.Upstream{"up": {CompiledUpstream: table.CompiledUpstream("up")}}}
 		target := m.Target("api.example.com")
 		if target.Unknown != "" {
 			continue
@@ -155,7 +155,7 @@ upstreams: [{name: up, endpoints: ["http://10.0.0.1"]}, {name: private, endpoint
 limits: [{name: strict, rate: 1/s}, {name: shadow, rate: 1/s, shadow: true}]
 tenants: [{name: gold, identify: {api_key_sha256: ["`+strings.Repeat("0", 64)+`"]}}]
 routes: [{name: r, hosts: [api.example.com], `+settings+`}]`)
-		m := translate.Mesh{Table: table, Upstreams: map[string]*translate.Upstream{"up": {Service: table.Service("up")}}}
+		m := translate.Mesh{Table: table, Upstreams: map[string]*translate.Upstream{"up": {CompiledUpstream: table.CompiledUpstream("up")}}}
 		target, got := m.Target("api.example.com"), codes.OK
 		if len(target.Refusals) > 0 {
 			got = target.Refusals[0].Code

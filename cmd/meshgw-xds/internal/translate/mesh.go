@@ -29,7 +29,7 @@ type Mesh struct {
 
 // Upstream is a service with its endpoints.
 type Upstream struct {
-	*routetable.Service
+	*routetable.CompiledUpstream
 	Endpoints []Endpoint
 	Order     []string // the regions, in the node's order of preference
 }

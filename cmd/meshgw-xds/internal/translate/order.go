@@ -16,7 +16,7 @@ const plainListener = "http"
 
 // candidate is one match of a route, which may apply to the calls for a host.
 type candidate struct {
-	rule    *routetable.Rule
+	rule    *routetable.CompiledRoute
 	match   *routetable.Match
 	pattern string // the narrowest host pattern of the route that covers the host
 	literal int    // the length of the regular expression's literal prefix, in bytes
@@ -29,7 +29,7 @@ type candidate struct {
 func candidates(t *routetable.Table, host string) []candidate {
 	var all []candidate
 	isNamed := false
-	for _, rule := range t.Rules() {
+	for _, rule := range t.CompiledRoutes() {
 		pattern := narrowest(match.Hosts(rule.Spec.Hosts), host)
 		isElsewhere := len(rule.Spec.Listeners) > 0 && !slices.Contains(rule.Spec.Listeners, plainListener)
 		if pattern == "" || rule.TCP || isElsewhere {
@@ -110,7 +110,7 @@ func countClientConditions(m *routetable.Match) int {
 	return 1
 }
 
-func precedenceOf(r *routetable.Rule) int {
+func precedenceOf(r *routetable.CompiledRoute) int {
 	if r.Spec.Precedence == nil {
 		return 0
 	}

@@ -30,7 +30,7 @@ func (m *Mesh) refusal(c *candidate) *Refusal {
 		return because(codes.PermissionDenied, "it is for certain tenants")
 	case len(r.Allow)+len(r.Deny) > 0, c.match.ClientIP != nil:
 		return because(codes.PermissionDenied, "it is for certain client addresses")
-	case slices.ContainsFunc(r.Limits, func(l *routetable.LimitRule) bool { return !l.Shadow }):
+	case slices.ContainsFunc(r.Limits, func(l *routetable.CompiledLimit) bool { return !l.Shadow }):
 		return because(codes.PermissionDenied, "it has limits")
 	case slices.ContainsFunc(c.match.Headers, isHidden):
 		return because(

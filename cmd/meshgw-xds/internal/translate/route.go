@@ -76,7 +76,7 @@ func toCluster(name string) *route.RouteAction {
 }
 
 // toTargets sends calls to the upstreams of a rule by their weights.
-func toTargets(r *routetable.Rule) *route.RouteAction {
+func toTargets(r *routetable.CompiledRoute) *route.RouteAction {
 	first := r.Targets[0]
 	action := toCluster(first.Upstream.Name)
 	if len(r.Targets) > 1 {
@@ -98,7 +98,7 @@ func toTargets(r *routetable.Rule) *route.RouteAction {
 // clientAttempts returns how often clients may attempt a call that ends with UNAVAILABLE. A server may have begun such
 // a call, so there are retries only if the table sets attempts or on. Clients always retry calls that were never sent.
 // ofRoute may be nil.
-func clientAttempts(s *routetable.Service, ofRoute *routetable.Retries) int {
+func clientAttempts(s *routetable.CompiledUpstream, ofRoute *routetable.Retries) int {
 	asks := func(r *routetable.Retries) bool { return r != nil && (r.Attempts > 0 || r.On != nil) }
 	policy := s.RetryPolicy(ofRoute)
 	if (asks(s.Spec.Retries) || asks(ofRoute)) && policy.On.Has(routetable.RetryReset) {
@@ -108,7 +108,7 @@ func clientAttempts(s *routetable.Service, ofRoute *routetable.Retries) int {
 }
 
 // routeAttempts returns the attempts that all upstreams of a route allow. Clients have one policy for a route.
-func routeAttempts(r *routetable.Rule) int {
+func routeAttempts(r *routetable.CompiledRoute) int {
 	attempts := math.MaxInt
 	for _, t := range r.Targets {
 		attempts = min(attempts, clientAttempts(t.Upstream, r.Spec.Retries))
@@ -124,7 +124,7 @@ func retryPolicy(attempts int) *route.RetryPolicy {
 }
 
 // firstHashed returns the first upstream of a route with consistent_hash, or else its first upstream.
-func firstHashed(r *routetable.Rule) *routetable.Service {
+func firstHashed(r *routetable.CompiledRoute) *routetable.CompiledUpstream {
 	i := slices.IndexFunc(r.Targets, func(t routetable.Target) bool {
 		return t.Upstream.Balance == routetable.ConsistentHash
 	})
@@ -132,7 +132,7 @@ func firstHashed(r *routetable.Rule) *routetable.Service {
 }
 
 // hashPolicy returns the key by which consistent_hash chooses an endpoint: a header, or otherwise the client.
-func hashPolicy(s *routetable.Service) []*route.RouteAction_HashPolicy {
+func hashPolicy(s *routetable.CompiledUpstream) []*route.RouteAction_HashPolicy {
 	switch {
 	case s.Balance != routetable.ConsistentHash:
 		return nil

@@ -36,7 +36,7 @@ func readWithPlans(t *testing.T, doc string) planned {
 }
 
 // limitsOf returns the limits that can reject a consumer on a route. isAdmitted is false if the route rejects its plan.
-func (p planned) limitsOf(consumer, route string) (limits []*routetable.LimitRule, isAdmitted bool) {
+func (p planned) limitsOf(consumer, route string) (limits []*routetable.CompiledLimit, isAdmitted bool) {
 	n := slices.IndexFunc(p.Tenants, func(t routetable.Tenant) bool { return t.Name == consumer })
 	stored, _ := routetable.NewStoredTenant(consumer, "1", p.Tenants[n].Plan, "")
 	for _, l := range p.table.Limits() {
@@ -44,7 +44,7 @@ func (p planned) limitsOf(consumer, route string) (limits []*routetable.LimitRul
 			limits = append(limits, own)
 		}
 	}
-	return limits, p.table.Rule(route).AdmitsTenant(&stored)
+	return limits, p.table.CompiledRoute(route).AdmitsTenant(&stored)
 }
 
 // access describes what a consumer gets on a route: "rejected", or its rates with their bursts.

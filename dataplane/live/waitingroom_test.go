@@ -12,8 +12,8 @@ import (
 )
 
 // openGate returns the gate of an on-demand upstream that has been running for a while.
-func openGate() *Gate {
-	g, past := newGate(new(atomic.Int64)), time.Now().Add(-time.Hour)
+func openGate() *WaitingRoom {
+	g, past := newWaitingRoom(new(atomic.Int64)), time.Now().Add(-time.Hour)
 	g.configure(past, forStart)
 	g.Open(past)
 	return g

@@ -11,8 +11,8 @@ const (
 	Draining Phase = "draining" // finishes its requests and accepts no new ones
 )
 
-// Node is the report of one node about itself. Zero fields are not sent.
-type Node struct {
+// Report is the report of one node about itself. Zero fields are not sent.
+type Report struct {
 	ID          string // random, kept in the data directory; identifies the node
 	Name        string // unique among live nodes
 	Incarnation uint32 // grows with each start of ID
@@ -26,10 +26,10 @@ type Node struct {
 	Listeners   string // names of the listeners for clients, separated by commas; empty = not reported, by an older version
 	Authority   string // URL of the ACME directory from which it orders certificates for the mesh; empty = it orders none
 	// Reports says in which ways the node can receive the reports of other nodes. See HeartbeatDatagrams.
-	Reports       int
-	LimitMessages int // which messages about limits it knows: see LimitCalls
-	Load          Load
-	Routes        Routes
+	Reports    int
+	Capability int // which messages about limits it knows: see LimitCalls
+	Load       Load
+	Routes     Routes
 
 	PublicAddresses string // the IP addresses for DNS answers, separated by commas
 	DNSZone         string // the zone in the node's settings, or empty
@@ -46,27 +46,27 @@ const (
 	NewestReports = LoadSums
 )
 
-// LimitCalls is the value of Node.LimitMessages from which a node decides on single calls of Envoy's
+// LimitCalls is the value of Report.Capability from which a node decides on single calls of Envoy's
 // rate limit service for other nodes. Nodes before version 0.4.0 report 0.
 const LimitCalls = 1
 
-// LimitInquiries is the value of Node.LimitMessages from which a node answers the inquiries of a key's home, and
+// LimitInquiries is the value of Report.Capability from which a node answers the inquiries of a key's home, and
 // reserves standing shares of concurrency limits. Version 0.5.0 added it.
 const LimitInquiries = 2
 
-// LimitResets is the value of Node.LimitMessages from which a node applies resets of a limit's keys. Version 0.6.0
+// LimitResets is the value of Report.Capability from which a node applies resets of a limit's keys. Version 0.6.0
 // added it.
 const LimitResets = 3
 
-// LimitPlans is the value of Node.LimitMessages from which a node knows plans and monthly quotas, and replicates the
+// LimitPlans is the value of Report.Capability from which a node knows plans and monthly quotas, and replicates the
 // stored tenants. Version 0.7.0 added it.
 const LimitPlans = 4
 
-// LimitRegions is the value of Node.LimitMessages from which a node counts limits by region, and relays the datagrams
+// LimitRegions is the value of Report.Capability from which a node counts limits by region, and relays the datagrams
 // of limits. Version 0.8.0 added it.
 const LimitRegions = 5
 
-// LimitLedger is the value of Node.LimitMessages from which a node counts monthly quotas in the ledger, and knows extra
+// LimitLedger is the value of Report.Capability from which a node counts monthly quotas in the ledger, and knows extra
 // amounts, overage, and the cells and regions of tenants. Version 0.9.0 added it.
 const LimitLedger = 6
 
@@ -75,7 +75,7 @@ const OldestRelease = "0.5.0"
 
 // IsUnsupported reports whether the node runs a release before OldestRelease. It does not compare Build, because early
 // releases report a commit there. It returns false for an empty report.
-func (n *Node) IsUnsupported() bool { return n.ID != "" && n.LimitMessages < LimitInquiries }
+func (n *Report) IsUnsupported() bool { return n.ID != "" && n.Capability < LimitInquiries }
 
 // Listen is where a node can be reached, each as host:port.
 type Listen struct {

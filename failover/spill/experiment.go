@@ -23,9 +23,9 @@ const (
 	sheddingMemory = 30 * time.Second
 )
 
-// A trial finds out whether the moved requests are the cause of bad rounds. It begins with a cut, and ends when the
+// A experiment finds out whether the moved requests are the cause of bad rounds. It begins with a cut, and ends when the
 // region does well again. What remains while hardly any request is admitted is the region's own behaviour.
-type trial struct {
+type experiment struct {
 	slots float64 // before the first cut; zero means that there is no trial
 
 	before tally // the results that led to the cuts, until the limit was deep
@@ -36,11 +36,11 @@ type trial struct {
 }
 
 // isRunning reports whether a trial has begun.
-func (t *trial) isRunning() bool { return t.slots > 0 }
+func (t *experiment) isRunning() bool { return t.slots > 0 }
 
 // isDelaySteady takes a deep round with a queue into account, and reports whether the delay has neither risen nor
 // fallen for trialTime.
-func (t *trial) isDelaySteady(now time.Time, r *round, jitter time.Duration) bool {
+func (t *experiment) isDelaySteady(now time.Time, r *round, jitter time.Duration) bool {
 	hasChanged := (r.delay() - t.steadyDelay).Abs() > allowedQueue+2*jitter
 	hidesDelay := 2*r.failed > r.results // timeouts make a growing queue look steady
 	if t.steadySince.IsZero() || hasChanged || hidesDelay {
@@ -51,10 +51,10 @@ func (t *trial) isDelaySteady(now time.Time, r *round, jitter time.Duration) boo
 }
 
 // hasFailures reports whether failures have caused any of the trial's cuts.
-func (t *trial) hasFailures() bool { return t.before.failed > 0 }
+func (t *experiment) hasFailures() bool { return t.before.failed > 0 }
 
 // haveFailuresFallen reports whether the cuts have reduced the failures by much, and by more than chance explains.
-func (t *trial) haveFailuresFallen() bool {
+func (t *experiment) haveFailuresFallen() bool {
 	share := t.before.share()
 	expected := share * t.deep.results
 	deviation := math.Sqrt(expected * (1 - share))
@@ -63,4 +63,6 @@ func (t *trial) haveFailuresFallen() bool {
 
 // isConclusive reports whether there are enough results to take the failures for the region's own. Many failures need
 // more results, because a wrong conclusion would do more harm.
-func (t *trial) isConclusive() bool { return t.deep.share() <= 0.4 || t.deep.results >= 3*trialResults }
+func (t *experiment) isConclusive() bool {
+	return t.deep.share() <= 0.4 || t.deep.results >= 3*trialResults
+}

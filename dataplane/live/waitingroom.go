@@ -20,9 +20,9 @@ const startGrace = 250 * time.Millisecond
 // probePause is the shortest time between two rounds of probes. It is less than the 100 ms between two ticks.
 const probePause = 50 * time.Millisecond
 
-// Gate lets the requests for an on-demand upstream wait while it is not known to run. With retries.wait, it holds the
+// WaitingRoom lets the requests for an on-demand upstream wait while it is not known to run. With retries.wait, it holds the
 // requests that have found no endpoint. It is safe for concurrent use.
-type Gate struct {
+type WaitingRoom struct {
 	queue  upstream.Pool // has free slots while the gate is open
 	closed atomic.Bool   // is written under mu
 
@@ -48,7 +48,7 @@ const (
 	forRestart          // the upstream has retries.wait
 )
 
-func gateModeOf(service *routetable.Service) gateMode {
+func gateModeOf(service *routetable.CompiledUpstream) gateMode {
 	switch {
 	case service.OnDemand != nil:
 		return forStart
@@ -58,9 +58,9 @@ func gateModeOf(service *routetable.Service) gateMode {
 	return alwaysOpen
 }
 
-// newGate returns an open gate. pending counts the waiting requests of the upstream.
-func newGate(pending *atomic.Int64) *Gate {
-	g := &Gate{queue: upstream.Pool{Pending: pending, Queued: new(atomic.Int64)}}
+// newWaitingRoom returns an open gate. pending counts the waiting requests of the upstream.
+func newWaitingRoom(pending *atomic.Int64) *WaitingRoom {
+	g := &WaitingRoom{queue: upstream.Pool{Pending: pending, Queued: new(atomic.Int64)}}
 	g.queue.Resize(unlimited)
 	return g
 }
@@ -69,7 +69,7 @@ const unlimited = 1 << 30
 
 // configure is called for each new version of the upstream. The gate of an upstream that gets on_demand is closed until
 // an endpoint has passed a probe. Any other change of the mode lets the waiting requests go on.
-func (g *Gate) configure(now time.Time, mode gateMode) {
+func (g *WaitingRoom) configure(now time.Time, mode gateMode) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	isNew := mode != g.mode
@@ -83,11 +83,11 @@ func (g *Gate) configure(now time.Time, mode gateMode) {
 }
 
 // IsClosed reports whether requests have to wait.
-func (g *Gate) IsClosed() bool { return g.closed.Load() }
+func (g *WaitingRoom) IsClosed() bool { return g.closed.Load() }
 
 // Close is called for a request that found no endpoint at failed. If one was found since, it does nothing. watch is true
 // for the first such request, whose caller should have the endpoints probed at once.
-func (g *Gate) Close(now, failed time.Time) (watch bool) {
+func (g *WaitingRoom) Close(now, failed time.Time) (watch bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.mode == alwaysOpen || (!g.IsClosed() && g.since.After(failed)) {
@@ -102,7 +102,7 @@ func (g *Gate) Close(now, failed time.Time) (watch bool) {
 	return watch
 }
 
-func (g *Gate) close(now time.Time) {
+func (g *WaitingRoom) close(now time.Time) {
 	if g.mode != alwaysOpen && !g.IsClosed() {
 		g.closed.Store(true)
 		g.since = now
@@ -112,7 +112,7 @@ func (g *Gate) close(now time.Time) {
 }
 
 // Suspend closes the gate because the mesh has stopped the upstream.
-func (g *Gate) Suspend(now time.Time) {
+func (g *WaitingRoom) Suspend(now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.probeUntil = time.Time{}
@@ -120,18 +120,18 @@ func (g *Gate) Suspend(now time.Time) {
 }
 
 // Expect has the endpoints probed until the given time even if no request waits, because the upstream is starting.
-func (g *Gate) Expect(until time.Time) {
+func (g *WaitingRoom) Expect(until time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.probeUntil = until
 }
 
-func (g *Gate) isWanted(now time.Time) bool {
+func (g *WaitingRoom) isWanted(now time.Time) bool {
 	return g.IsClosed() && (g.queue.Queued.Load() > 0 || now.Before(g.wantedUntil))
 }
 
 // NeedsStart reports whether requests wait, and no probe has found the upstream running.
-func (g *Gate) NeedsStart(now time.Time) bool {
+func (g *WaitingRoom) NeedsStart(now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.isWanted(now) && !now.Before(g.graceUntil)
@@ -139,14 +139,14 @@ func (g *Gate) NeedsStart(now time.Time) bool {
 
 // GraceUntil returns until when a first probe may still find the upstream running. The time is zero or in the past
 // if the upstream is known not to run.
-func (g *Gate) GraceUntil() time.Time {
+func (g *WaitingRoom) GraceUntil() time.Time {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.graceUntil
 }
 
 // endGrace notes that the upstream does not run, and reports whether that has ended a grace period.
-func (g *Gate) endGrace() (ended bool) {
+func (g *WaitingRoom) endGrace() (ended bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	ended = !g.graceUntil.IsZero()
@@ -156,7 +156,7 @@ func (g *Gate) endGrace() (ended bool) {
 
 // Wait waits until the gate is open. Its arguments and errors are those of upstream.Pool.Acquire: if too many requests wait,
 // those of low priority give way.
-func (g *Gate) Wait(most int, as upstream.Ranked, deadline time.Time, left <-chan struct{}) error {
+func (g *WaitingRoom) Wait(most int, as upstream.Ranked, deadline time.Time, left <-chan struct{}) error {
 	err := g.queue.Acquire(most, as, deadline, left)
 	if err == nil {
 		g.queue.Release()
@@ -165,13 +165,13 @@ func (g *Gate) Wait(most int, as upstream.Ranked, deadline time.Time, left <-cha
 }
 
 // Watch reports whether the endpoints have to be probed. isStopping says that the node takes no requests any more.
-func (g *Gate) Watch(now time.Time, isStopping bool) bool {
+func (g *WaitingRoom) Watch(now time.Time, isStopping bool) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.needsProbe(now, isStopping)
 }
 
-func (g *Gate) needsProbe(now time.Time, isStopping bool) bool {
+func (g *WaitingRoom) needsProbe(now time.Time, isStopping bool) bool {
 	expected := g.probeOnce || now.Before(g.wantedUntil) || now.Before(g.probeUntil)
 	if !g.IsClosed() {
 		return false
@@ -180,7 +180,7 @@ func (g *Gate) needsProbe(now time.Time, isStopping bool) bool {
 }
 
 // claimProbe reports whether a round of probes is due, and if so notes that it takes place.
-func (g *Gate) claimProbe(now time.Time, isStopping bool) bool {
+func (g *WaitingRoom) claimProbe(now time.Time, isStopping bool) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.needsProbe(now, isStopping) || now.Sub(g.probedAt) < probePause {
@@ -192,13 +192,13 @@ func (g *Gate) claimProbe(now time.Time, isStopping bool) bool {
 }
 
 // Open lets all requests go on, the most important first.
-func (g *Gate) Open(now time.Time) {
+func (g *WaitingRoom) Open(now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.open(now)
 }
 
-func (g *Gate) open(now time.Time) {
+func (g *WaitingRoom) open(now time.Time) {
 	if g.IsClosed() {
 		g.closed.Store(false)
 		g.since = now
@@ -210,7 +210,7 @@ func (g *Gate) open(now time.Time) {
 }
 
 // SetCause notes why the upstream does not start; empty = nothing is wrong.
-func (g *Gate) SetCause(cause string) {
+func (g *WaitingRoom) SetCause(cause string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.IsClosed() {
@@ -218,8 +218,8 @@ func (g *Gate) SetCause(cause string) {
 	}
 }
 
-// GateStatus is the state of a Gate.
-type GateStatus struct {
+// WaitingRoomStatus is the state of a WaitingRoom.
+type WaitingRoomStatus struct {
 	Closed  bool
 	Since   time.Time // when it was last opened or closed; zero = never
 	Wanted  bool      // requests wait, or did lately
@@ -228,10 +228,10 @@ type GateStatus struct {
 }
 
 // Status returns the state at now.
-func (g *Gate) Status(now time.Time) GateStatus {
+func (g *WaitingRoom) Status(now time.Time) WaitingRoomStatus {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return GateStatus{
+	return WaitingRoomStatus{
 		Closed:  g.IsClosed(),
 		Since:   g.since,
 		Wanted:  g.isWanted(now),

@@ -6,11 +6,11 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// Place is the address of an endpoint: the one in the route table and, if that has a host
+// Address is the address of an endpoint: the one in the route table and, if that has a host
 // name, one of the addresses that it resolves to.
-type Place struct {
-	Address routetable.Address
-	IP      netip.Addr // zero if Address has an IP address, or the host name is not resolved yet
+type Address struct {
+	Configured routetable.Address
+	IP         netip.Addr // zero if Address has an IP address, or the host name is not resolved yet
 
 	// Sharing is the number of addresses of the host name that share the weight and the
 	// connections of the endpoint. It is 0 if this one gets no requests, because it could
@@ -21,16 +21,16 @@ type Place struct {
 }
 
 // Connections returns this address's part of an endpoint's maximum of connections.
-func (p Place) Connections(maximum int) int {
+func (p Address) Connections(maximum int) int {
 	return (maximum + max(1, p.Sharing) - 1) / max(1, p.Sharing)
 }
 
 // HostPort returns where connections go, as host:port. The host is a name only if it is not resolved yet.
-func (p Place) HostPort() string {
+func (p Address) HostPort() string {
 	if p.IP.IsValid() {
-		return netip.AddrPortFrom(p.IP, uint16(p.Address.Port)).String()
+		return netip.AddrPortFrom(p.IP, uint16(p.Configured.Port)).String()
 	}
-	return p.Address.HostPort
+	return p.Configured.HostPort
 }
 
 // IsLocal reports whether an address is in this node's region. One without a region is
