@@ -26,200 +26,238 @@ linters:
   settings:
     depguard:
       rules:
-        # The cores make decisions. They own no socket, file, goroutine or log.
-        cores:
-          files: ["**/{auth,ban,crdt,dnszone,doctor,failover,issuance,kong,ledger,quota,roster,routetable,spill,telemetry,trend,trial}/**.go", "**/internal/*/{endpointset,owned,pemfile,printable,protofields,textfile}/*.go", "!$test"]
+        # Imports between top folders point down this list: test, cmd, node, dataplane, then gossip, routetable, quota
+        # and failover side by side, then internal, and last api. The rules up to "api" hold that order.
+        product:
+          files: ["!${config-path}/test/**", "!${config-path}/scripts/**", "!$test"]
           deny:
-            - {pkg: github.com/meshgw/meshgw/admin, desc: the cores are the lowest layer}
-            - {pkg: github.com/meshgw/meshgw/dataplane, desc: the cores are the lowest layer}
-            - {pkg: github.com/meshgw/meshgw/gossip, desc: the cores are the lowest layer}
-            - {pkg: github.com/meshgw/meshgw/node, desc: the cores are the lowest layer}
-            - {pkg: os, desc: the cores do no I/O}
-            - {pkg: net/http, desc: the cores do no I/O}
-            - {pkg: github.com/meshgw/meshgw/internal/files, desc: the cores do no I/O}
-            - {pkg: github.com/valyala/fasthttp, desc: the cores do no I/O}
-            - {pkg: github.com/hashicorp, desc: the cores do no I/O}
-            - {pkg: github.com/meshgw/meshgw/internal/sched/background, desc: the cores start no goroutine}
-            - {pkg: github.com/meshgw/meshgw/internal/sched/loop, desc: the cores start no goroutine}
-            - {pkg: github.com/meshgw/meshgw/logs, desc: the cores return results instead of logging or counting}
-            - {pkg: github.com/meshgw/meshgw/tracing, desc: the cores return results instead of logging or counting}
-            - {pkg: github.com/rs/zerolog, desc: the cores return results instead of logging or counting}
-            - {pkg: github.com/prometheus, desc: the cores return results instead of logging or counting}
-        # The engines get parameters that were resolved when the route table was compiled.
-        engines:
-          files: ["**/{auth,ban,crdt,failover,issuance,quota,roster,telemetry,trial}/**.go", "!$test"]
+            - {pkg: github.com/meshgw/meshgw/test/, desc: for tests only}
+            - {pkg: testing, desc: for tests only}
+        node:
+          files: ["${config-path}/node/**", "!$test"]
           deny:
-            - {pkg: github.com/meshgw/meshgw/routetable, desc: an engine knows neither the route file nor the admin API}
-            - {pkg: github.com/meshgw/meshgw/api, desc: an engine knows neither the route file nor the admin API}
-        # Other programs import the API client, so it must not bring the gateway with it.
-        api:
-          files: ["**/api/*.go", "!$test"]
+            - {pkg: github.com/meshgw/meshgw/cmd, desc: the programs are above the node}
+        dataplane:
+          files: ["${config-path}/dataplane/**", "!$test"]
           deny:
-            - {pkg: github.com/meshgw/meshgw, desc: api depends on no other package of the project}
-        # Libraries can be used by any layer.
-        libraries:
-          files: ["**/{logs,tracing}/*.go", "**/internal/{cli,files,logfile,openapi,version,state/keyring}/*.go", "!$test"]
-          deny:
-            - {pkg: github.com/meshgw/meshgw/admin, desc: a library does not know its users}
-            - {pkg: github.com/meshgw/meshgw/dataplane, desc: a library does not know its users}
-            - {pkg: github.com/meshgw/meshgw/gossip, desc: a library does not know its users}
-            - {pkg: github.com/meshgw/meshgw/node, desc: a library does not know its users}
-            - {pkg: github.com/meshgw/meshgw/routetable, desc: a library does not know its users}
-        # Scheduling is the lowest layer.
-        sched:
-          list-mode: lax
-          files: ["**/internal/sched/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/internal/sched]
-          deny:
-            - {pkg: github.com/meshgw/meshgw, desc: internal/sched imports no other package of the project}
-        # Text handling is the lowest layer too.
-        text:
-          list-mode: lax
-          files: ["**/internal/text/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/internal/text]
-          deny:
-            - {pkg: github.com/meshgw/meshgw, desc: internal/text imports no other package of the project}
-        # The controllers use objectname to name the objects that they write.
-        objectname:
-          list-mode: lax
-          files: ["**/internal/objectname/*.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/routetable$]
-          deny:
-            - {pkg: github.com/meshgw/meshgw, desc: objectname knows only the route table}
-        # Certificates and revocation lists are parsed without knowing who uses them.
-        certs:
-          list-mode: lax
-          files: ["**/internal/certs/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/internal/certs, github.com/meshgw/meshgw/internal/text]
-          deny:
-            - {pkg: github.com/meshgw/meshgw, desc: internal/certs imports only internal/text}
-        # The rules of HTTP work on header fields, and not on an exchange or a route.
-        httpspec:
-          list-mode: lax
-          files: ["**/internal/httpspec/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/internal/httpspec, github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/dataplane/message]
-          deny:
-            - {pkg: github.com/meshgw/meshgw, desc: internal/httpspec knows only messages}
-        # A replicated state does not know how it travels, or which feature uses it.
-        state:
-          list-mode: lax
-          files: ["**/internal/state/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/crdt, github.com/meshgw/meshgw/gossip/stream, github.com/meshgw/meshgw/internal/sched, github.com/meshgw/meshgw/internal/state, github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/routetable/canonical]
-          deny:
-            - {pkg: github.com/meshgw/meshgw, desc: node connects a state with gossip and the data plane}
-        # Enrollment uses gossip and the settings of the node, so it is above them. Package node starts it.
-        enroll:
-          list-mode: lax
-          files: ["**/internal/enroll/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/gossip, github.com/meshgw/meshgw/internal/admincalls, github.com/meshgw/meshgw/internal/certs, github.com/meshgw/meshgw/internal/enroll, github.com/meshgw/meshgw/internal/filter, github.com/meshgw/meshgw/internal/sched, github.com/meshgw/meshgw/internal/state, github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/node/config, github.com/meshgw/meshgw/node/datadir]
-          deny:
-            - {pkg: github.com/meshgw/meshgw, desc: enroll reaches the rest of the node through enroll.Parts}
-        # The contract of features knows an exchange, but neither the server nor a feature.
-        filter:
-          list-mode: lax
-          files: ["**/internal/filter/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/dataplane/exchange, github.com/meshgw/meshgw/dataplane/grpc, github.com/meshgw/meshgw/dataplane/message, github.com/meshgw/meshgw/dataplane/problem, github.com/meshgw/meshgw/internal/admincalls, github.com/meshgw/meshgw/internal/filter, github.com/meshgw/meshgw/internal/sched, github.com/meshgw/meshgw/internal/state, github.com/meshgw/meshgw/quota, github.com/meshgw/meshgw/routetable]
-          deny:
-            - {pkg: github.com/meshgw/meshgw, desc: the contract knows neither the node nor a feature}
-        # The data plane, the node and the commands all use the credentials of upstreams.
-        boundsecret:
-          list-mode: lax
-          files: ["**/internal/boundsecret/*.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/internal/files, github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/routetable]
-          deny:
-            - {pkg: github.com/meshgw/meshgw, desc: internal/boundsecret does not know its users}
-        # A controller reaches a node only through the admin API.
-        source:
-          list-mode: lax
-          files: ["**/internal/source/*.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/routetable]
-          deny:
-            - {pkg: github.com/meshgw/meshgw, desc: a controller reaches a node through the admin API}
-        # The same applies to the Docker controller as a whole.
-        docker:
-          list-mode: lax
-          files: ["**/cmd/meshgw-docker/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/cmd/meshgw-docker, github.com/meshgw/meshgw/internal/cli, github.com/meshgw/meshgw/internal/sched, github.com/meshgw/meshgw/internal/source, github.com/meshgw/meshgw/internal/text, github.com/meshgw/meshgw/routetable]
-          deny:
-            - {pkg: github.com/meshgw/meshgw, desc: a controller reaches a node through the admin API}
-        # Gossip replicates keys and bytes without knowing what they mean.
+            - {pkg: github.com/meshgw/meshgw/cmd, desc: node connects the data plane with the rest}
+            - {pkg: github.com/meshgw/meshgw/node, desc: node connects the data plane with the rest}
+            - {pkg: github.com/meshgw/meshgw/gossip, desc: node connects the data plane with the rest}
+            - {pkg: github.com/hashicorp/memberlist, desc: only gossip uses Serf and memberlist}
+            - {pkg: github.com/hashicorp/serf, desc: only gossip uses Serf and memberlist}
         gossip:
           list-mode: lax
-          files: ["**/gossip/**.go", "!$test"]
-          allow: [github.com/meshgw/meshgw/gossip, github.com/meshgw/meshgw/internal/sched/background, github.com/meshgw/meshgw/internal/state/keyring, github.com/meshgw/meshgw/internal/state/meshrecord, github.com/meshgw/meshgw/internal/state/protofields, github.com/meshgw/meshgw/internal/state/sealed]
+          files: ["${config-path}/gossip/**", "!$test"]
+          allow:
+            - github.com/meshgw/meshgw/gossip
+            - github.com/meshgw/meshgw/internal/sched$
+            - github.com/meshgw/meshgw/internal/loop
+            - github.com/meshgw/meshgw/internal/state
+            - github.com/meshgw/meshgw/internal/text
           deny:
             - {pkg: github.com/meshgw/meshgw, desc: node connects gossip with the rest}
             - {pkg: github.com/valyala/fasthttp, desc: gossip serves no HTTP}
-        # The data plane reads state and does not know how the state arrived.
-        dataplane:
-          files: ["**/dataplane/**.go", "!$test"]
+        routetable:
+          list-mode: lax
+          files: ["${config-path}/routetable/**", "!$test"]
+          allow: [github.com/meshgw/meshgw/routetable, github.com/meshgw/meshgw/internal]
           deny:
-            - {pkg: github.com/meshgw/meshgw/admin, desc: node connects the data plane with the rest}
-            - {pkg: github.com/meshgw/meshgw/gossip, desc: node connects the data plane with the rest}
-            - {pkg: github.com/meshgw/meshgw/node, desc: node connects the data plane with the rest}
-            - {pkg: github.com/hashicorp, desc: only gossip uses Serf and memberlist}
+            - {pkg: github.com/meshgw/meshgw, desc: routetable imports no top folder but internal}
+        quota:
+          list-mode: lax
+          files: ["${config-path}/quota/**", "!$test"]
+          allow: [github.com/meshgw/meshgw/quota, github.com/meshgw/meshgw/internal]
+          deny:
+            - {pkg: github.com/meshgw/meshgw, desc: quota imports no top folder but internal}
+        failover:
+          list-mode: lax
+          files: ["${config-path}/failover/**", "!$test"]
+          allow: [github.com/meshgw/meshgw/failover, github.com/meshgw/meshgw/internal]
+          deny:
+            - {pkg: github.com/meshgw/meshgw, desc: failover imports no top folder but internal}
+        internal:
+          list-mode: lax
+          files: ["${config-path}/internal/**", "!$test"]
+          allow: [github.com/meshgw/meshgw/api, github.com/meshgw/meshgw/internal]
+          deny:
+            - {pkg: github.com/meshgw/meshgw, desc: a library does not know its users}
+        api:
+          files: ["${config-path}/api/**", "!$test"]
+          deny:
+            - {pkg: github.com/meshgw/meshgw, desc: api must not bring the gateway into other programs}
+
+        # The pure packages make decisions. They own no socket, file, goroutine or log.
+        pure:
+          files:
+            - "${config-path}/{failover,quota,routetable}/**"
+            - "${config-path}/internal/{auth,pemfile,telemetry,telemetry/trend}/*.go"
+            - "${config-path}/internal/state/{crdt,owned,protofields}/*.go"
+            - "${config-path}/internal/text/{printable,textfile}/*.go"
+            - "${config-path}/node/{doctor,certificates/issuance,members/roster,nameserver/dnszone}/*.go"
+            - "${config-path}/cmd/meshgw/internal/kong/*.go"
+            - "!${config-path}/routetable/boundsecret/*.go"
+            - "!$test"
+          deny:
+            - {pkg: github.com/meshgw/meshgw/dataplane, desc: a pure package does no I/O}
+            - {pkg: github.com/meshgw/meshgw/gossip, desc: a pure package does no I/O}
+            - {pkg: github.com/meshgw/meshgw/node, desc: a pure package does no I/O}
+            - {pkg: os, desc: a pure package does no I/O}
+            - {pkg: net/http, desc: a pure package does no I/O}
+            - {pkg: github.com/meshgw/meshgw/internal/files, desc: a pure package does no I/O}
+            - {pkg: github.com/valyala/fasthttp, desc: a pure package does no I/O}
+            - {pkg: github.com/hashicorp, desc: a pure package does no I/O}
+            - {pkg: github.com/meshgw/meshgw/internal/loop, desc: a pure package starts no goroutine}
+            - {pkg: github.com/meshgw/meshgw/internal/sched, desc: a pure package starts no goroutine}
+            - {pkg: github.com/meshgw/meshgw/internal/telemetry/logs, desc: a pure package returns results instead of logging or counting}
+            - {pkg: github.com/meshgw/meshgw/internal/telemetry/tracing, desc: a pure package returns results instead of logging or counting}
+            - {pkg: github.com/rs/zerolog, desc: a pure package returns results instead of logging or counting}
+            - {pkg: github.com/prometheus, desc: a pure package returns results instead of logging or counting}
+        # The engines get parameters that were resolved when the route table was compiled.
+        engines:
+          files:
+            - "${config-path}/internal/{auth,state/crdt,telemetry}/*.go"
+            - "${config-path}/node/{certificates/issuance,members/roster}/*.go"
+            - "${config-path}/routetable/trial/*.go"
+            - "!$test"
+          deny:
+            - {pkg: github.com/meshgw/meshgw/routetable, desc: an engine knows neither the route file nor the admin API}
+            - {pkg: github.com/meshgw/meshgw/api, desc: an engine knows neither the route file nor the admin API}
+        # Scheduling and text handling are the lowest layer.
+        sched:
+          list-mode: lax
+          files: ["${config-path}/internal/{loop,sched}/**", "!$test"]
+          allow: [github.com/meshgw/meshgw/internal/sched]
+          deny:
+            - {pkg: github.com/meshgw/meshgw, desc: scheduling imports no other package of the project}
+        text:
+          list-mode: lax
+          files: ["${config-path}/internal/text/**", "!$test"]
+          allow: [github.com/meshgw/meshgw/internal/text]
+          deny:
+            - {pkg: github.com/meshgw/meshgw, desc: internal/text imports no other package of the project}
+        # Certificates and revocation lists are parsed without knowing who uses them.
+        pemfile:
+          list-mode: lax
+          files: ["${config-path}/internal/pemfile/*.go", "!$test"]
+          allow: [github.com/meshgw/meshgw/internal/text]
+          deny:
+            - {pkg: github.com/meshgw/meshgw, desc: internal/pemfile imports only internal/text}
+        # A replicated state does not know which part of a node uses it.
+        state:
+          list-mode: lax
+          files: ["${config-path}/internal/state/**", "!$test"]
+          allow:
+            - github.com/meshgw/meshgw/api
+            - github.com/meshgw/meshgw/internal/loop
+            - github.com/meshgw/meshgw/internal/sched
+            - github.com/meshgw/meshgw/internal/state
+            - github.com/meshgw/meshgw/internal/text
+          deny:
+            - {pkg: github.com/meshgw/meshgw, desc: node connects a state with the rest}
+        # Every program that uses routetable links the configuration of all features.
+        feature-specs:
+          list-mode: strict
+          files: ["${config-path}/routetable/*spec/*.go", "!$test"]
+          allow:
+            - $gostd
+            - github.com/meshgw/meshgw/internal/text/values
+            - github.com/meshgw/meshgw/routetable/canonical
+            - github.com/meshgw/meshgw/routetable/check
+        # The rules of HTTP work on header fields, and not on an exchange or a route.
+        http-rules:
+          list-mode: lax
+          files: ["${config-path}/dataplane/{protocol/fieldvalue,feature/cache/httpcache,feature/cost/llmusage}/*.go", "!$test"]
+          allow:
+            - github.com/meshgw/meshgw/dataplane/protocol/fieldvalue
+            - github.com/meshgw/meshgw/dataplane/protocol/message
+            - github.com/meshgw/meshgw/internal/text
+          deny:
+            - {pkg: github.com/meshgw/meshgw, desc: the rules of HTTP know only messages}
+        # One package hides the QUIC library from the rest of the gateway.
+        quic:
+          files: ["!${config-path}/dataplane/protocol/http3/*.go", "!${config-path}/test/**", "!$test"]
+          deny:
+            - {pkg: github.com/quic-go, desc: only dataplane/protocol/http3 uses quic-go}
         # The steps of a request share an exchange, and never call each other.
         steps:
-          files: ["**/dataplane/{match,admit,forward,respond,observe}/*.go", "!$test"]
+          files: ["${config-path}/dataplane/step/**", "!$test"]
           deny:
-            - {pkg: github.com/meshgw/meshgw/dataplane/match, desc: a step does not know the other steps}
-            - {pkg: github.com/meshgw/meshgw/dataplane/admit, desc: a step does not know the other steps}
-            - {pkg: github.com/meshgw/meshgw/dataplane/forward, desc: a step does not know the other steps}
-            - {pkg: github.com/meshgw/meshgw/dataplane/respond, desc: a step does not know the other steps}
-            - {pkg: github.com/meshgw/meshgw/dataplane/observe, desc: a step does not know the other steps}
+            - {pkg: github.com/meshgw/meshgw/dataplane/step, desc: a step does not know the other steps}
+        # The contract of features knows an exchange, but neither the server nor a feature.
+        feature-contract:
+          list-mode: lax
+          files: ["${config-path}/dataplane/feature/*.go", "!$test"]
+          allow: [github.com/meshgw/meshgw/dataplane/exchange, github.com/meshgw/meshgw/dataplane/protocol]
+          deny:
+            - {pkg: github.com/meshgw/meshgw/dataplane, desc: the contract knows neither the server nor a feature}
+        # A feature knows the contract, and nothing that is above it or beside it.
+        features:
+          list-mode: lax
+          files: ["${config-path}/dataplane/feature/*/**", "!$test"]
+          allow: [github.com/meshgw/meshgw/dataplane/feature/cache/httpcache, github.com/meshgw/meshgw/dataplane/feature/cost/llmusage]
+          deny:
+            - {pkg: github.com/meshgw/meshgw/dataplane$, desc: a feature reaches the data plane through feature.Host}
+            - {pkg: github.com/meshgw/meshgw/dataplane/feature/, desc: a feature does not know the other features}
+            - {pkg: github.com/meshgw/meshgw/dataplane/step, desc: a feature does not know the steps of a request}
+        # Only node passes features to the data plane.
+        feature-list:
+          files: ["${config-path}/dataplane/**", "!${config-path}/dataplane/feature/**", "!$test"]
+          deny:
+            - {pkg: github.com/meshgw/meshgw/dataplane/feature/, desc: node has the list of features}
         # The admin port has its own listener, and reaches the node through interfaces.
         admin:
-          files: ["**/admin/**.go", "!$test"]
+          list-mode: lax
+          files: ["${config-path}/node/admin/**", "!$test"]
+          allow: [github.com/meshgw/meshgw/node/admin]
           deny:
             - {pkg: github.com/meshgw/meshgw/dataplane, desc: node connects the admin port with the rest}
             - {pkg: github.com/meshgw/meshgw/gossip, desc: node connects the admin port with the rest}
             - {pkg: github.com/meshgw/meshgw/node, desc: node connects the admin port with the rest}
-            - {pkg: github.com/valyala/fasthttp, desc: the admin port uses net/http}
         # The packages below node each handle one subject. Only node itself connects them to sockets.
         node-parts:
-          files: ["**/node/*/**.go", "!$test"]
+          files: ["${config-path}/node/*/**", "!${config-path}/node/admin/**", "!$test"]
           deny:
-            - {pkg: github.com/meshgw/meshgw/admin, desc: only package node sees all layers}
-            - {pkg: github.com/hashicorp, desc: only package node sees all layers}
-            - {pkg: github.com/valyala/fasthttp, desc: only package node sees all layers}
+            - {pkg: github.com/meshgw/meshgw/node/admin, desc: only package node sees all layers}
+        node-parts-libraries:
+          files: ["${config-path}/node/*/**", "!$test"]
+          deny:
+            - {pkg: github.com/hashicorp, desc: only gossip and the data plane use these libraries}
+            - {pkg: github.com/valyala/fasthttp, desc: only gossip and the data plane use these libraries}
         node-parts-gossip:
-          files: ["**/node/*/**.go", "!$test", "!**/node/internal/members/*.go", "!**/node/internal/meshroutes/*.go", "!**/node/internal/startup/*.go"]
+          list-mode: lax
+          files: ["${config-path}/node/*/**", "!${config-path}/node/{enroll,members,routes/meshroutes,startup}/*.go", "!$test"]
+          allow: [github.com/meshgw/meshgw/gossip/keyring]
           deny:
-            - {pkg: github.com/meshgw/meshgw/gossip, desc: "among the parts of a node, only members, meshroutes and startup import gossip"}
+            - {pkg: github.com/meshgw/meshgw/gossip, desc: "among the parts of a node, only enroll, members, meshroutes and startup use the mesh"}
         node-parts-dataplane:
-          files: ["**/node/*/**.go", "!$test", "!**/node/internal/listeners/*.go", "!**/node/internal/availability/*.go"]
+          files: ["${config-path}/node/*/**", "!${config-path}/node/{availability,listeners}/*.go", "!$test"]
           deny:
-            - {pkg: github.com/meshgw/meshgw/dataplane$, desc: "among the parts of a node, only listeners and availability import the data plane"}
-        # A feature knows the contract in internal/filter, and nothing that is above it or beside it.
-        features:
-          files: ["**/internal/features/**.go", "!$test"]
+            - {pkg: github.com/meshgw/meshgw/dataplane$, desc: "among the parts of a node, only availability and listeners use the server"}
+        # Enrollment also runs in the commands init and join, where there is no node.
+        enroll:
+          list-mode: lax
+          files: ["${config-path}/node/enroll/**", "!$test"]
+          allow: [github.com/meshgw/meshgw/dataplane/feature$, github.com/meshgw/meshgw/node/enroll, github.com/meshgw/meshgw/node/settings]
           deny:
-            - {pkg: github.com/meshgw/meshgw/internal/features, desc: a feature does not know the other features; it reads its configuration from the rule}
-            - {pkg: github.com/meshgw/meshgw/node, desc: a feature reaches the node through filter.Host}
-            - {pkg: github.com/meshgw/meshgw/admin, desc: a feature reaches the node through filter.Host}
-            - {pkg: github.com/meshgw/meshgw/gossip, desc: a feature reaches the node through filter.Host}
-            - {pkg: github.com/meshgw/meshgw/dataplane$, desc: a feature reaches the data plane through filter.Host}
-            - {pkg: github.com/meshgw/meshgw/dataplane/match, desc: a feature does not know the steps of a request}
-            - {pkg: github.com/meshgw/meshgw/dataplane/admit, desc: a feature does not know the steps of a request}
-            - {pkg: github.com/meshgw/meshgw/dataplane/forward, desc: a feature does not know the steps of a request}
-            - {pkg: github.com/meshgw/meshgw/dataplane/respond, desc: a feature does not know the steps of a request}
-            - {pkg: github.com/meshgw/meshgw/dataplane/observe, desc: a feature does not know the steps of a request}
-        # Every program that uses routetable links the configuration of all features.
-        feature-specs:
-          list-mode: strict
-          files: ["**/internal/features/*/spec/*.go", "!$test"]
-          allow: [$gostd, github.com/meshgw/meshgw/internal/text/values, github.com/meshgw/meshgw/routetable/canonical, github.com/meshgw/meshgw/routetable/check]
-        # One package hides the QUIC library from the rest of the gateway.
-        quic:
-          files: ["!$test", "!**/dataplane/internal/http3/*.go", "!**/internal/testing/**.go"]
+            - {pkg: github.com/meshgw/meshgw/node, desc: enroll reaches the rest of the node through enroll.Parts}
+            - {pkg: github.com/meshgw/meshgw/dataplane, desc: enroll reaches the rest of the node through enroll.Parts}
+            - {pkg: github.com/meshgw/meshgw/routetable, desc: enroll reaches the rest of the node through enroll.Parts}
+            - {pkg: github.com/meshgw/meshgw/quota, desc: enroll reaches the rest of the node through enroll.Parts}
+            - {pkg: github.com/meshgw/meshgw/failover, desc: enroll reaches the rest of the node through enroll.Parts}
+        # A controller reaches a node only through the admin API.
+        controllers:
+          list-mode: lax
+          files: ["${config-path}/cmd/internal/**", "${config-path}/cmd/meshgw-docker/**", "!$test"]
+          allow:
+            - github.com/meshgw/meshgw/api
+            - github.com/meshgw/meshgw/cmd/internal
+            - github.com/meshgw/meshgw/cmd/meshgw-docker
+            - github.com/meshgw/meshgw/internal/loop
+            - github.com/meshgw/meshgw/internal/text
+            - github.com/meshgw/meshgw/internal/version
+            - github.com/meshgw/meshgw/routetable
           deny:
-            - {pkg: github.com/quic-go, desc: only dataplane/internal/http3 uses quic-go}
-        # Test support stays out of the programs.
-        product:
-          files: ["!$test", "!**/internal/testing/**.go", "!**/scripts/**.go"]
-          deny:
-            - {pkg: github.com/meshgw/meshgw/internal/testing, desc: for tests only}
-            - {pkg: testing, desc: for tests only}
+            - {pkg: github.com/meshgw/meshgw, desc: a controller reaches a node through the admin API}
     forbidigo:
       analyze-types: true
       forbid:
@@ -236,7 +274,7 @@ linters:
   exclusions:
     rules:
       - {path: _test\.go, linters: [errcheck, unparam]}
-      - {path-except: '(auth|ban|crdt|dnszone|doctor|endpointset|owned|issuance|kong|ledger|routetable|quota|failover|roster|spill|telemetry|trial)/', linters: [forbidigo]}
+      - {path-except: '^((failover|quota|routetable)/|(internal/(auth|state/(crdt|owned)|telemetry(/trend)?)|node/(doctor|certificates/issuance|members/roster|nameserver/dnszone)|cmd/meshgw/internal/kong)/[^/]+$)', linters: [forbidigo]}
       - {path: _test\.go, linters: [forbidigo]}
 
 formatters:

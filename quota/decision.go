@@ -24,7 +24,7 @@ func (v Verdict) String() string {
 	}
 }
 
-// An Cost is one limit that a request must pass, and what it costs there.
+// A Cost is one limit that a request must pass, and what it costs there.
 type Cost struct {
 	Limit  *Limit
 	Key    Key
