@@ -11,35 +11,35 @@ import (
 	"github.com/meshgw/meshgw/routetable/replica"
 )
 
-// backupFeature returns the admin call that saves a backup. It uses the other parts of g only after it has been opened.
-func backupFeature(g *gateway) feature.Feature {
+// backupFeature returns the admin call that saves a backup. It uses the other parts of n only after it has been opened.
+func backupFeature(n *Node) feature.Feature {
 	source := &backup.Source{
-		States:     g.states,
-		Keys:       g.mesh,
-		Describe:   g.describeBackup,
+		States:     n.states,
+		Keys:       n.mesh,
+		Describe:   n.describeBackup,
 		Load:       LoadSnapshot,
-		Unreadable: func() []string { return append(g.self.Dir.UnrecoveredFiles(), g.states.Locked()...) },
-		Last:       g.lastBackup,
+		Unreadable: func() []string { return append(n.self.Dir.UnrecoveredFiles(), n.states.Locked()...) },
+		Last:       n.lastBackup,
 	}
 	return feature.Feature{Name: "backup", Calls: source.Calls()}
 }
 
 // describeBackup returns the part of a backup's header that does not depend on the states.
-func (g *gateway) describeBackup() backup.Header {
+func (n *Node) describeBackup() backup.Header {
 	header := backup.Header{
-		Created: g.self.Now(),
-		Version: g.self.Build,
-		Node:    g.self.Config.Node.Name,
-		Mesh:    g.record.ID().String(),
+		Created: n.self.Now(),
+		Version: n.self.Build,
+		Node:    n.self.Config.Node.Name,
+		Mesh:    n.record.ID().String(),
 	}
-	if names := g.members.Unreachable(); len(names) > 0 {
+	if names := n.members.Unreachable(); len(names) > 0 {
 		const format = "%s cannot reach %s, so the backup may lack changes that were made there"
 		header.Warnings = append(header.Warnings, fmt.Sprintf(format, header.Node, strings.Join(names, ", ")))
 	}
-	if g.automatic.certificates != nil {
+	if n.automatic.certificates != nil {
 		return header
 	}
-	for _, info := range g.members.All() {
+	for _, info := range n.members.All() {
 		if info.Report.Authority != "" && info.Member.Status != api.MemberLeft {
 			const format = "the backup lacks the ACME certificates, because %s does not use ACME: save it at %s instead"
 			header.Warnings = append(header.Warnings, fmt.Sprintf(format, header.Node, info.Member.Name))

@@ -39,34 +39,34 @@ func (n *Node) Reload() error {
 }
 
 // reloadFiles reads the certificates, keys and tokens again, and reopens the access log. It logs and returns all errors.
-func (g *gateway) reloadFiles() []error {
+func (n *Node) reloadFiles() []error {
 	var errs []error
 	check := func(err error, message string) {
 		if err != nil {
-			g.self.Log.Error().Err(err).Msg(message)
+			n.self.Log.Error().Err(err).Msg(message)
 			errs = append(errs, fmt.Errorf("%s: %w", message, err))
 		}
 	}
-	if reopen := g.self.env.ReopenAccessLog; reopen != nil {
+	if reopen := n.self.env.ReopenAccessLog; reopen != nil {
 		check(reopen(), "access log not reopened; the old file stays in use")
 	}
-	for _, err := range g.ports.Reload() {
+	for _, err := range n.ports.Reload() {
 		check(err, "certificates not reloaded; the old ones stay in use")
 	}
-	check(g.tableListeners.Reload(), "certificates of listeners not reloaded; the old ones stay in use")
-	g.plane.RecheckClientCertificates()
-	check(g.plane.ReloadUpstreamTLS(), "TLS files of upstreams not reloaded; the old ones stay in use")
-	check(g.admin.reloadTokens(&g.self.Config), "admin tokens not reloaded; the old ones stay valid")
-	check(g.meshTLS.Reload(), "mesh certificates not reloaded; the old ones stay in use")
-	if err := g.mesh.ReloadKeys(); err != nil {
+	check(n.tableListeners.Reload(), "certificates of listeners not reloaded; the old ones stay in use")
+	n.plane.RecheckClientCertificates()
+	check(n.plane.ReloadUpstreamTLS(), "TLS files of upstreams not reloaded; the old ones stay in use")
+	check(n.admin.reloadTokens(&n.self.Config), "admin tokens not reloaded; the old ones stay valid")
+	check(n.meshTLS.Reload(), "mesh certificates not reloaded; the old ones stay in use")
+	if err := n.mesh.ReloadKeys(); err != nil {
 		check(keyring.FileError{Err: err}, "keyring not reloaded; the old keys stay in use")
 	}
-	g.automatic.retry()
+	n.automatic.retry()
 	check(
-		g.states.Reseal(),
+		n.states.Reseal(),
 		"the certificates on disk are still encrypted with an old gossip key, so a restart would lose them",
 	)
-	g.credentials.Reload()
+	n.credentials.Reload()
 	return errs
 }
 

@@ -24,7 +24,7 @@ type adminPort struct {
 // serve serves the API of n until ctx ends.
 func (p *adminPort) serve(ctx context.Context, n *Node) error {
 	p.mu.Lock()
-	routes := adminRoutes{n.trialRoutes(), confirmer{&n.gateway}}
+	routes := adminRoutes{n.trialRoutes(), confirmer{n}}
 	server := admin.New(n, routes, p.tokens, n.self.Config.Insecure, n.observability.registry, n.self.Log)
 	server = server.WithLocal(p.local)
 	p.server = server

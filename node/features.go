@@ -30,30 +30,30 @@ import (
 
 // listFeatures is the list of features, in the order in which their filters run. Actions come last, because no
 // filter runs after a filter has responded. Static files are the exception, because they can pass a request on.
-func listFeatures(host *feature.Host, g *gateway) []feature.Feature {
+func listFeatures(host *feature.Host, n *Node) []feature.Feature {
 	return []feature.Feature{
 		errorpages.New(host), // first, so that its hook sees the final response
-		httpsredirect.New(httpsRedirect(g)),
+		httpsredirect.New(httpsRedirect(n)),
 		maintenance.New(host),
-		regiondrain.New(host, topology(g)),
-		login.New(host, loginConfig(g)),
+		regiondrain.New(host, topology(n)),
+		login.New(host, loginConfig(n)),
 		resourcemetadata.New(host),
-		ondemand.New(host, onDemandPlane{g}, webhookCaller(g)),
-		staticfiles.New(host, g.self.Config.FilesRoots), // before the cache, which only sees requests that have no file
-		cache.New(host, g.self.Config.CacheSize),        // the last filter that can respond in place of the upstream
+		ondemand.New(host, onDemandPlane{n}, webhookCaller(n)),
+		staticfiles.New(host, n.self.Config.FilesRoots), // before the cache, which only sees requests that have no file
+		cache.New(host, n.self.Config.CacheSize),        // the last filter that can respond in place of the upstream
 		cost.New(host),                                  // after the cache, because a hit costs nothing
 		ratelimits.New(host),
 		gather.New(host),
 	}
 }
 
-func httpsRedirect(g *gateway) httpsredirect.Config {
-	listen := &g.self.Config.Listen
+func httpsRedirect(n *Node) httpsredirect.Config {
+	listen := &n.self.Config.Listen
 	return httpsredirect.Config{
 		On:             listen.RedirectToHTTPS,
 		Port:           listen.RedirectPort,
-		ListenerPort:   g.ports.HTTPSPort,
-		HasCertificate: g.ports.HasCertificate,
+		ListenerPort:   n.ports.HTTPSPort,
+		HasCertificate: n.ports.HasCertificate,
 	}
 }
 
@@ -63,15 +63,15 @@ type features struct {
 	all  []feature.Feature
 }
 
-// create makes the features of g. It opens and starts nothing.
-func (fs *features) create(g *gateway) {
+// create makes the features of n. It opens and starts nothing.
+func (fs *features) create(n *Node) {
 	fs.host = feature.Host{
-		Node: g.self.Config.Node.Name,
-		Log:  g.self.Log,
-		Now:  g.self.Now,
-		Mesh: featureMesh{g.mesh, g.members, g.calls},
+		Node: n.self.Config.Node.Name,
+		Log:  n.self.Log,
+		Now:  n.self.Now,
+		Mesh: featureMesh{n.mesh, n.members, n.calls},
 	}
-	fs.all = append(fs.all, listFeatures(&fs.host, g)...)
+	fs.all = append(fs.all, listFeatures(&fs.host, n)...)
 }
 
 // join adds the features' replicated states and services to those of the node.

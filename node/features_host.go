@@ -49,59 +49,59 @@ func (m featureMesh) CallAll(ctx context.Context, service string, request []byte
 }
 
 // webhookCaller returns the function that calls the URLs of on_demand.
-func webhookCaller(g *gateway) func(ctx context.Context, url string) error {
-	if g.self.env.Post != nil {
-		return g.self.env.Post
+func webhookCaller(n *Node) func(ctx context.Context, url string) error {
+	if n.self.env.Post != nil {
+		return n.self.env.Post
 	}
-	return keystore.NewCaller(g.addresses.IsForbiddenAddr).Post
+	return keystore.NewCaller(n.addresses.IsForbiddenAddr).Post
 }
 
 // askTransport returns the transport for the tls_ask URLs of the routes.
-func askTransport(g *gateway) http.RoundTripper {
-	if g.self.env.Dial != nil {
-		return &http.Transport{DialContext: g.self.env.Dial, DisableKeepAlives: true}
+func askTransport(n *Node) http.RoundTripper {
+	if n.self.env.Dial != nil {
+		return &http.Transport{DialContext: n.self.env.Dial, DisableKeepAlives: true}
 	}
-	return keystore.NewTransport(g.addresses.IsForbiddenAddr)
+	return keystore.NewTransport(n.addresses.IsForbiddenAddr)
 }
 
 // loginConfig returns what the feature login needs from the node.
-func loginConfig(g *gateway) login.Config {
+func loginConfig(n *Node) login.Config {
 	return login.Config{
 		Transport: func(roots *x509.CertPool) http.RoundTripper {
-			return keystore.NewTransportWithCAs(g.addresses.IsForbiddenAddr, roots)
+			return keystore.NewTransportWithCAs(n.addresses.IsForbiddenAddr, roots)
 		},
-		SharesKeys:       g.self.encryptsGossip(),
-		Push:             g.states.Push,
-		RetireTicketKeys: func() { _ = g.tickets.Retire() }, // they have no file that could fail
+		SharesKeys:       n.self.encryptsGossip(),
+		Push:             n.states.Push,
+		RetireTicketKeys: func() { _ = n.tickets.Retire() }, // they have no file that could fail
 		Secret: func(name string) ([]byte, string, bool) {
-			v, _, ok := g.secrets.Values().Find(name)
+			v, _, ok := n.secrets.Values().Find(name)
 			return v.Content, v.Source, ok
 		},
 	}
 }
 
 // onDemandPlane implements ondemand.Plane. Features are created before the data plane, so it looks the plane up at each call.
-type onDemandPlane struct{ g *gateway }
+type onDemandPlane struct{ n *Node }
 
-func (p onDemandPlane) AwaitWanted(ctx context.Context) []string { return p.g.plane.AwaitWanted(ctx) }
+func (p onDemandPlane) AwaitWanted(ctx context.Context) []string { return p.n.plane.AwaitWanted(ctx) }
 
-func (p onDemandPlane) SetCause(upstream, cause string) { p.g.plane.SetCause(upstream, cause) }
+func (p onDemandPlane) SetCause(upstream, cause string) { p.n.plane.SetCause(upstream, cause) }
 
 func (p onDemandPlane) Rest(upstream string, idle time.Duration) (used time.Duration, rests bool) {
-	return p.g.plane.Rest(upstream, idle)
+	return p.n.plane.Rest(upstream, idle)
 }
 
-func (p onDemandPlane) Hold(upstream string) { p.g.plane.Hold(upstream) }
+func (p onDemandPlane) Hold(upstream string) { p.n.plane.Hold(upstream) }
 
-func (p onDemandPlane) Release(upstream string) { p.g.plane.Release(upstream) }
+func (p onDemandPlane) Release(upstream string) { p.n.plane.Release(upstream) }
 
 func (p onDemandPlane) Runs(ctx context.Context, upstream string) bool {
-	return p.g.plane.Runs(ctx, upstream)
+	return p.n.plane.Runs(ctx, upstream)
 }
 
 func (p onDemandPlane) States() map[string]string {
 	all := map[string]string{}
-	for _, s := range p.g.plane.OnDemand() {
+	for _, s := range p.n.plane.OnDemand() {
 		all[s.Upstream] = s.State
 	}
 	return all

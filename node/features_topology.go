@@ -10,22 +10,22 @@ import (
 )
 
 // topology tells the drains of regions where the mesh has nodes and endpoints.
-func topology(g *gateway) regiondrain.Topology {
+func topology(n *Node) regiondrain.Topology {
 	return regiondrain.Topology{
-		Regions:   func() []string { return slices.Collect(maps.Keys(g.knownRegions())) },
-		Upstreams: g.upstreamRegions,
+		Regions:   func() []string { return slices.Collect(maps.Keys(n.knownRegions())) },
+		Upstreams: n.upstreamRegions,
 	}
 }
 
 // upstreamRegions returns the upstreams with the regions of their endpoints, as this node sees them.
-func (g *gateway) upstreamRegions() (all []regiondrain.Upstream) {
-	table := g.routes.Table()
-	closed := g.regionLinks.Closed()
+func (n *Node) upstreamRegions() (all []regiondrain.Upstream) {
+	table := n.routes.Table()
+	closed := n.regionLinks.Closed()
 	mayTakeOver := func(s *routetable.CompiledUpstream, region string) bool {
 		isAllowed := s.Failover && (len(s.Regions) == 0 || slices.Contains(s.Regions, region))
 		return isAllowed && (s.Direct || regions.NoFailoverReason([]string{region}, closed) == "")
 	}
-	for _, e := range g.plane.Upstreams() { // the endpoints of an upstream are adjacent
+	for _, e := range n.plane.Upstreams() { // the endpoints of an upstream are adjacent
 		if len(all) == 0 || all[len(all)-1].Name != e.Upstream {
 			all = append(all, regiondrain.Upstream{Name: e.Upstream})
 		}

@@ -22,12 +22,12 @@ const (
 )
 
 // confirmingMesh returns the mesh as a wait sees it. It may be called before the mesh exists.
-func (g *gateway) confirmingMesh() confirm.Mesh {
+func (n *Node) confirmingMesh() confirm.Mesh {
 	return confirm.Mesh{
-		Node:   g.self.Config.Node.Name,
-		Region: g.self.Config.Node.Region,
+		Node:   n.self.Config.Node.Name,
+		Region: n.self.Config.Node.Region,
 		Members: func() (all []confirm.Member) {
-			for _, info := range g.members.All() {
+			for _, info := range n.members.All() {
 				if m := info.Member; m.Node && (m.Status == api.MemberAlive || m.Status == api.MemberFailed) {
 					all = append(all, confirm.Member{Name: m.Name, Region: m.Region, FailedAt: m.Failed})
 				}
@@ -35,7 +35,7 @@ func (g *gateway) confirmingMesh() confirm.Mesh {
 			return all
 		},
 		Call: func(ctx context.Context, node, service string, request []byte) ([]byte, error) {
-			answer, err := g.mesh.Call(ctx, node, service, request)
+			answer, err := n.mesh.Call(ctx, node, service, request)
 			if err != nil && oldernodes.LacksService(err.Error(), service) {
 				return nil, confirm.ErrUnsupported
 			}
@@ -45,26 +45,26 @@ func (g *gateway) confirmingMesh() confirm.Mesh {
 }
 
 // serveConfirmRoutes answers a call of confirmRoutesService.
-func (g *gateway) serveConfirmRoutes(request []byte) ([]byte, error) {
+func (n *Node) serveConfirmRoutes(request []byte) ([]byte, error) {
 	version, err := strconv.ParseUint(string(request), 10, 64)
 	if err != nil {
 		return nil, fmt.Errorf("decode version: %w", err)
 	}
-	if g.routes.Table().Version() < version {
+	if n.routes.Table().Version() < version {
 		return nil, saved.ErrNotArrived
 	}
-	return nil, g.routes.Flush()
+	return nil, n.routes.Flush()
 }
 
 // confirmer implements admincalls.Confirmer.
-type confirmer struct{ g *gateway }
+type confirmer struct{ n *Node }
 
 func (c confirmer) ConfirmRoutes(ctx context.Context, node string, version uint64) error {
 	if c.isOlder(node) {
 		return nil // such a node confirms a version by serving it
 	}
 	// Gossip carries the routes around a broken link, so the confirmation must get around it too.
-	_, err := c.g.calls.callWithDetour(ctx, node, confirmRoutesService, strconv.AppendUint(nil, version, 10))
+	_, err := c.n.calls.callWithDetour(ctx, node, confirmRoutesService, strconv.AppendUint(nil, version, 10))
 	if err != nil && oldernodes.LacksService(err.Error(), confirmRoutesService) {
 		return nil // the node has gone back to an older release since its last report
 	}
@@ -74,17 +74,17 @@ func (c confirmer) ConfirmRoutes(ctx context.Context, node string, version uint6
 // isOlder reports whether a node is known to run a release before 0.8.0. It would count a call of a newer service as
 // a rejected message.
 func (c confirmer) isOlder(node string) bool {
-	report := c.g.members.Roster.Find(node)
+	report := c.n.members.Roster.Find(node)
 	return report != nil && report.Capability < roster.LimitRegions
 }
 
 func (c confirmer) AwaitSecret(ctx context.Context, name string, o api.WaitOptions) api.Confirmations {
-	entry := c.g.secrets.Values().AppendEntry(nil, name)
-	return c.meshFor(secretsState, entry).Await(ctx, o, c.g.secrets.ConfirmRequest(name))
+	entry := c.n.secrets.Values().AppendEntry(nil, name)
+	return c.meshFor(secretsState, entry).Await(ctx, o, c.n.secrets.ConfirmRequest(name))
 }
 
 func (c confirmer) AwaitBan(ctx context.Context, network netip.Prefix, o api.WaitOptions) api.Confirmations {
-	entry := c.g.bans.Entry(network)
+	entry := c.n.bans.Entry(network)
 	return c.meshFor(bansState, entry).Await(ctx, o, confirm.Request{
 		Service: confirmBanService,
 		Body:    entry,
@@ -98,7 +98,7 @@ const deliverService = "deliver"
 // meshFor returns a mesh in which nodes before 0.8.0 also confirm an entry of a state. They lack the services for
 // secrets and bans, so they get the entry as gossip would send it, and confirm it from memory.
 func (c confirmer) meshFor(state string, entry []byte) confirm.Mesh {
-	mesh := c.g.confirmingMesh()
+	mesh := c.n.confirmingMesh()
 	call := mesh.Call
 	mesh.Call = func(ctx context.Context, node, service string, request []byte) ([]byte, error) {
 		if !c.isOlder(node) {

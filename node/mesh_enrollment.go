@@ -9,32 +9,32 @@ import (
 )
 
 // connectEnrollment gives the enrollment the parts that it works with. It needs more of the node than other features do.
-func (g *gateway) connectEnrollment(enrollment *enroll.Node) {
+func (n *Node) connectEnrollment(enrollment *enroll.Node) {
 	enrollment.Connect(enroll.Parts{
-		Mesh:         g.mesh.Mesh,
-		TLS:          g.meshTLS,
-		Dir:          g.self.Dir,
-		Reseal:       g.states.Reseal,
-		Exposed:      g.sharedSecrets,
-		RetireKey:    g.retiredKeys.Retire,
-		RecheckLinks: g.plane.RecheckClientCertificates,
+		Mesh:         n.mesh.Mesh,
+		TLS:          n.meshTLS,
+		Dir:          n.self.Dir,
+		Reseal:       n.states.Reseal,
+		Exposed:      n.sharedSecrets,
+		RetireKey:    n.retiredKeys.Retire,
+		RecheckLinks: n.plane.RecheckClientCertificates,
 	})
-	if g.self.Config.MeshTLS.Auto {
-		g.mesh.SetEnrollment(gossip.Enrollment{ServeTLS: enrollment.ServeJoin, KeysFrozen: enrollment.IsRotating})
+	if n.self.Config.MeshTLS.Auto {
+		n.mesh.SetEnrollment(gossip.Enrollment{ServeTLS: enrollment.ServeJoin, KeysFrozen: enrollment.IsRotating})
 	}
 }
 
 // sharedSecrets describes the secrets that every node can read and that a revocation does not replace.
-func (g *gateway) sharedSecrets() (all []string) {
+func (n *Node) sharedSecrets() (all []string) {
 	var names []string
-	for _, secret := range g.secrets.Secrets() {
+	for _, secret := range n.secrets.Secrets() {
 		names = append(names, secret.Name)
 	}
 	slices.Sort(names)
 	if len(names) > 0 {
 		all = append(all, "the secrets of the mesh, which 'meshgw secret put' replaces: "+strings.Join(names, ", "))
 	}
-	if g.automatic.certificates != nil {
+	if n.automatic.certificates != nil {
 		const keys = "the private keys of the ACME certificates and of the ACME account, " +
 			"which 'meshgw cert replace' replaces"
 		all = append(all, keys)

@@ -100,9 +100,9 @@ func (g limitMesh) HasServices(member string) bool {
 }
 
 // datagramServices returns the receivers of all datagrams, by service.
-func (g *gateway) datagramServices() map[string]func([]byte) {
-	services := g.states.Datagrams()
-	maps.Copy(services, g.limiter.Services())
+func (n *Node) datagramServices() map[string]func([]byte) {
+	services := n.states.Datagrams()
+	maps.Copy(services, n.limiter.Services())
 	return services
 }
 

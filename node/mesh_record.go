@@ -15,35 +15,35 @@ import (
 
 // openRecord opens the record of whether this node has its mesh's data, and of the mesh's ID. It has to be called
 // after the route table is loaded, and before any state is saved.
-func (g *gateway) openRecord() (err error) {
-	dir := g.self.Dir
+func (n *Node) openRecord() (err error) {
+	dir := n.self.Dir
 	tenantFiles, _ := dir.List("tenants") // the tenants report an error when they are loaded
-	hasData := g.routes.HasTable() || len(tenantFiles) > 0 || dir.Exists("secrets.snapshot")
-	if g.record, err = meshrecord.Open(dir, hasData, g.self.Log); err != nil {
+	hasData := n.routes.HasTable() || len(tenantFiles) > 0 || dir.Exists("secrets.snapshot")
+	if n.record, err = meshrecord.Open(dir, hasData, n.self.Log); err != nil {
 		return err
 	}
-	if g.self.isAlone() && g.record.Status() == meshrecord.Empty {
-		g.record.MarkComplete(true) // the node founds a mesh
+	if n.self.isAlone() && n.record.Status() == meshrecord.Empty {
+		n.record.MarkComplete(true) // the node founds a mesh
 	}
-	g.establishment = startup.NewIDWatcher(startup.IDConfig{
-		Record:     g.record,
-		HasStarted: func() bool { return g.self.isAlone() || g.startup.IsDone() },
-		HasData:    g.hasTenantOrSecret,
-		HasPeer:    func() bool { return g.limitMesh.hasPeers() },
-		Secret:     func() []byte { return g.limitState.MeshSecret() },
-		Compare:    g.compareLimitSecrets,
+	n.establishment = startup.NewIDWatcher(startup.IDConfig{
+		Record:     n.record,
+		HasStarted: func() bool { return n.self.isAlone() || n.startup.IsDone() },
+		HasData:    n.hasTenantOrSecret,
+		HasPeer:    func() bool { return n.limitMesh.hasPeers() },
+		Secret:     func() []byte { return n.limitState.MeshSecret() },
+		Compare:    n.compareLimitSecrets,
 	})
 	return nil
 }
 
-func (g *gateway) hasTenantOrSecret() bool {
-	return hasEntries(g.tenants.Map) || hasEntries(g.secrets.Map)
+func (n *Node) hasTenantOrSecret() bool {
+	return hasEntries(n.tenants.Map) || hasEntries(n.secrets.Map)
 }
 
 // noteIfAlone tells the record if nothing shows that this node has been part of a mesh. The states must be loaded.
-func (g *gateway) noteIfAlone() {
-	if len(members.SavedPeers(g.self.Dir)) == 0 && !g.hasTenantOrSecret() {
-		g.record.MarkAlone()
+func (n *Node) noteIfAlone() {
+	if len(members.SavedPeers(n.self.Dir)) == 0 && !n.hasTenantOrSecret() {
+		n.record.MarkAlone()
 	}
 }
 
@@ -57,32 +57,32 @@ func hasEntries(m *saved.Map) bool {
 // comparedPeers is the number of peers, besides the seeds, with which a node compares its limit secret.
 const comparedPeers = 8
 
-func (g *gateway) compareLimitSecrets(ctx context.Context) {
-	g.mesh.Push(limitsState)
-	g.mesh.Fetch(ctx, limitsState, comparedPeers)
+func (n *Node) compareLimitSecrets(ctx context.Context) {
+	n.mesh.Push(limitsState)
+	n.mesh.Fetch(ctx, limitsState, comparedPeers)
 }
 
-func (g *gateway) newFetcher() *startup.Fetcher {
+func (n *Node) newFetcher() *startup.Fetcher {
 	return startup.NewFetcher(startup.FetcherConfig{
-		Mesh:      g.mesh.Mesh,
-		Record:    g.record,
-		States:    g.states,
+		Mesh:      n.mesh.Mesh,
+		Record:    n.record,
+		States:    n.states,
 		Routes:    routesState,
-		Alone:     g.self.isAlone(),
-		Committed: g.establishment.Changed,
+		Alone:     n.self.isAlone(),
+		Committed: n.establishment.Changed,
 		IsReady: func(id string) bool {
-			return slices.ContainsFunc(g.members.Roster.Nodes(), func(n roster.Report) bool {
-				return n.ID == id && n.Phase != "" && n.Phase != roster.Starting
+			return slices.ContainsFunc(n.members.Roster.Nodes(), func(peer roster.Report) bool {
+				return peer.ID == id && peer.Phase != "" && peer.Phase != roster.Starting
 			})
 		},
 	})
 }
 
 // saveStates writes the route table and the other states to disk.
-func (g *gateway) saveStates() error { return errors.Join(g.routes.Flush(), g.states.Save()) }
+func (n *Node) saveStates() error { return errors.Join(n.routes.Flush(), n.states.Save()) }
 
 // useCounts returns when the limiter applies the usage that a new node has fetched.
-func (g *gateway) useCounts(ctx context.Context) {
-	g.publishTables() // the limiter ignores the usage of limits that it does not know
-	g.limiter.AwaitRecords(ctx)
+func (n *Node) useCounts(ctx context.Context) {
+	n.publishTables() // the limiter ignores the usage of limits that it does not know
+	n.limiter.AwaitRecords(ctx)
 }

@@ -9,22 +9,22 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// newTenants returns the stored tenants. They use the other parts of g only after it has been opened.
-func newTenants(g *gateway) *tenants.Store {
+// newTenants returns the stored tenants. They use the other parts of n only after it has been opened.
+func newTenants(n *Node) *tenants.Store {
 	return tenants.New(tenants.Config{
-		Now:         g.self.Now,
-		Log:         g.self.Log,
-		Tables:      g.tablesInService,
-		OlderNodes:  func() []string { return members.Before(roster.LimitPlans, g.members.All()) },
-		HasCaughtUp: func() bool { return isClosed(g.mesh.Synced(tenantsState)) },
-		Mesh:        g.confirmingMesh(),
+		Now:         n.self.Now,
+		Log:         n.self.Log,
+		Tables:      n.tablesInService,
+		OlderNodes:  func() []string { return members.Before(roster.LimitPlans, n.members.All()) },
+		HasCaughtUp: func() bool { return isClosed(n.mesh.Synced(tenantsState)) },
+		Mesh:        n.confirmingMesh(),
 
-		WithoutBillingDays: func() []string { return members.Before(roster.LimitRegions, g.members.All()) },
-		WithoutCells:       func() []string { return members.Before(roster.LimitLedger, g.members.All()) },
+		WithoutBillingDays: func() []string { return members.Before(roster.LimitRegions, n.members.All()) },
+		WithoutCells:       func() []string { return members.Before(roster.LimitLedger, n.members.All()) },
 	})
 }
 
 // findTenant returns the tenant with a name, or nil. As for requests, the route table wins over the stored tenants.
-func (g *gateway) findTenant(name string) *routetable.CompiledTenant {
-	return cmp.Or(g.routes.Table().Tenant(name), g.tenants.Find(name))
+func (n *Node) findTenant(name string) *routetable.CompiledTenant {
+	return cmp.Or(n.routes.Table().Tenant(name), n.tenants.Find(name))
 }

@@ -7,25 +7,103 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/gossip/retiredkeys"
+	"github.com/meshgw/meshgw/internal/state/meshrecord"
+	"github.com/meshgw/meshgw/internal/state/rotating"
+	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/admin"
 	"github.com/meshgw/meshgw/node/availability"
+	"github.com/meshgw/meshgw/node/backup"
+	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/certificates"
+	"github.com/meshgw/meshgw/node/endpointsets"
+	"github.com/meshgw/meshgw/node/enroll"
+	"github.com/meshgw/meshgw/node/health"
+	"github.com/meshgw/meshgw/node/keystore"
+	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/limits/books"
+	"github.com/meshgw/meshgw/node/listeners"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/reach"
+	"github.com/meshgw/meshgw/node/regions"
+	"github.com/meshgw/meshgw/node/routes"
+	"github.com/meshgw/meshgw/node/routes/drift"
 	"github.com/meshgw/meshgw/node/routes/meshroutes"
-	"github.com/meshgw/meshgw/node/settings"
-	"github.com/meshgw/meshgw/node/traffic"
-
+	"github.com/meshgw/meshgw/node/routes/trials"
 	"github.com/meshgw/meshgw/node/secrets"
+	"github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/node/startup"
 	"github.com/meshgw/meshgw/node/tenants"
-
+	"github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// Node is one gateway of the mesh, with its admin API.
+// Node is a running node of the mesh. It creates the parts (node_open.go), passes events between them
+// (node_events.go), and starts and stops them (node_serve.go). The work itself belongs in the parts.
+// Each part has a constructor that takes what the part needs.
 type Node struct {
-	gateway
+	self   *localNode
+	opened chan struct{} // closed when open has returned
+
+	// open sets these fields. They do not change afterwards.
+
+	mesh    *meshRef
+	members *members.List
+	reach   *reach.Monitor
+	calls   *meshCalls
+	states  *saved.Table
+	record  *meshrecord.Record
+	peers   *members.PeerSaver
+	gone    members.GoneMembers // used only by memberChanged
+
+	routes      *routes.Routes
+	trials      *trials.Trials
+	limitState  *limits.State
+	limiter     *limits.Limiter
+	limitMesh   limitMesh
+	bans        *bans.Bans
+	sets        *endpointsets.Sets
+	secrets     *secrets.Secrets
+	tenants     *tenants.Store
+	tickets     *rotating.Keys // the keys of TLS session tickets
+	retiredKeys *retiredkeys.List
+	credentials *keystore.Store
+	meshTLS     *keystore.MeshTLS
+	enrollment  *enroll.Node // nil unless the mesh certificate is automatic
+	automatic   *automaticTLS
+	needs       *requirements
+	features    features
+	lastBackup  *backup.LastSave
+
+	ports          *listeners.FromSettings
+	tableListeners *listeners.FromTable
+	addresses      *listeners.Addresses
+	admin          adminPort
+	dns            *meshDNS
+	plane          *dataplane.Server
+
+	report        *availability.Report
+	rotation      *availability.Rotation
+	startup       *startup.Startup
+	establishment *startup.IDWatcher
+	availability  *availability.Manager
+	observability *observability
+
+	health      *health.State
+	tallies     *members.Tallies
+	drift       drift.Watch
+	convergence *drift.Convergence
+	regionLinks *regions.Links
+
+	publishMu sync.Mutex // held from reading the tables until the data plane serves them
+
+	releaseRequests func() // set by serve: see limits.Limiter.HoldRequests
+
+	// Only the admin API needs the remaining fields.
+
 	adminBans
 	adminEndpointSets
 	adminSecrets
@@ -55,7 +133,7 @@ type (
 // New returns a node with the given configuration. build is its version. Run opens files and
 // ports.
 func New(cfg settings.Config, build string, log *logs.Log) *Node {
-	return &Node{gateway: gateway{self: newLocalNode(cfg, build, log), opened: make(chan struct{})}}
+	return &Node{self: newLocalNode(cfg, build, log), opened: make(chan struct{})}
 }
 
 // WithEnvironment replaces the environment of n. It has to be called before Run.

@@ -24,7 +24,7 @@ func TestTheReferenceHasEveryMetric(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collector{})
 	var all features
-	all.create(&gateway{self: new(localNode)})
+	all.create(&Node{self: new(localNode)})
 	all.registerMetrics(registry)
 	dataplane.New(dataplane.Config{}, zerolog.Nop(), registry)
 	drift.NewConvergence(registry)

@@ -24,70 +24,70 @@ const (
 )
 
 // stateRows is the table of replicated states. Package states explains the columns.
-func (g *gateway) stateRows() []saved.Row {
+func (n *Node) stateRows() []saved.Row {
 	rows := []saved.Row{
 		// These states describe running nodes, so they are not saved.
 		// A starting node needs the reports early, because it can't answer for a limit until it knows the other nodes.
 		{
 			Name:        nodesState,
-			State:       g.members.Roster,
-			Receive:     g.tallies.Receive,
+			State:       n.members.Roster,
+			Receive:     n.tallies.Receive,
 			BeforeReady: true,
 			Backup:      saved.NotBackedUp,
 		},
-		{Name: healthState, State: g.health, Receive: g.health.ReceiveHeartbeat, Backup: saved.NotBackedUp},
-		{Name: rotationState, State: g.rotation.Requests(), Backup: saved.NotBackedUp},
-		{Name: trialsState, State: g.trials, Receive: g.trials.Receive, Backup: saved.NotBackedUp},
+		{Name: healthState, State: n.health, Receive: n.health.ReceiveHeartbeat, Backup: saved.NotBackedUp},
+		{Name: rotationState, State: n.rotation.Requests(), Backup: saved.NotBackedUp},
+		{Name: trialsState, State: n.trials, Receive: n.trials.Receive, Backup: saved.NotBackedUp},
 
 		// The route table has several files, with its history and earlier versions, which package table writes.
 		{
 			Name:        routesState,
-			State:       g.routes.Store(),
+			State:       n.routes.Store(),
 			BeforeReady: true,
 			Backup:      saved.BackedUp,
-			Snapshot:    snapshotRoutes(g.routes.Store().Store),
+			Snapshot:    snapshotRoutes(n.routes.Store().Store),
 		},
 
 		// Without the secret in this state, a new node would count each client under another key than the mesh does.
 		{
 			Name:        limitsState,
-			State:       g.limitState,
-			File:        g.limitState.File(),
-			Receive:     g.limiter.Receive,
+			State:       n.limitState,
+			File:        n.limitState.File(),
+			Receive:     n.limiter.Receive,
 			BeforeReady: true,
 			Backup:      saved.BackedUp,
 		},
 		{
 			Name:        ledgerState,
-			State:       g.limitState.Books(),
-			File:        g.limitState.Books().File(),
+			State:       n.limitState.Books(),
+			File:        n.limitState.Books().File(),
 			BeforeReady: true,
 			Backup:      saved.BackedUp,
 		},
-		{Name: bansState, State: g.bans, File: g.bans.File(), BeforeReady: true, Backup: saved.BackedUp},
-		{Name: endpointSetsState, State: g.sets, File: g.sets.File, BeforeReady: true, Backup: saved.BackedUp},
+		{Name: bansState, State: n.bans, File: n.bans.File(), BeforeReady: true, Backup: saved.BackedUp},
+		{Name: endpointSetsState, State: n.sets, File: n.sets.File, BeforeReady: true, Backup: saved.BackedUp},
 		{
 			Name:        secretsState,
-			State:       g.secrets,
-			File:        g.secrets.File,
+			State:       n.secrets,
+			File:        n.secrets.File,
 			Encrypted:   true,
 			BeforeReady: true,
 			Backup:      saved.BackedUp,
-			Snapshot:    saved.Counted(g.secrets.File, func() int { return len(g.secrets.Secrets()) }),
+			Snapshot:    saved.Counted(n.secrets.File, func() int { return len(n.secrets.Secrets()) }),
 		},
 		{
 			Name:        tenantsState,
-			State:       g.tenants,
-			File:        g.tenants.File,
+			State:       n.tenants,
+			File:        n.tenants.File,
 			Guards:      true, // a damaged file may have had a suspension or a revocation
 			BeforeReady: true,
 			Backup:      saved.BackedUp,
-			Snapshot:    g.tenants.BackupSnapshot,
+			Snapshot:    n.tenants.BackupSnapshot,
 		},
-		g.tickets.Row(),
-		g.retiredKeys.Row(),
+		n.tickets.Row(),
+		n.retiredKeys.Row(),
 	}
-	if c := g.automatic.certificates; c != nil {
+	if c := n.automatic.certificates; c != nil {
 		rows = append(rows, saved.Row{
 			Name:        certificatesState,
 			State:       c.Store(),
@@ -97,7 +97,7 @@ func (g *gateway) stateRows() []saved.Row {
 			Backup:      saved.BackedUp,
 			Snapshot:    saved.Counted(c.File(), func() int { return len(c.Store().Certificates()) }),
 		})
-	} else if file := certificates.UnusedFile(g.self.Dir); file != nil {
+	} else if file := certificates.UnusedFile(n.self.Dir); file != nil {
 		// Certificates from a backup or an earlier run must follow key rotations, or they are lost when ACME is enabled.
 		rows = append(rows, saved.Row{Name: certificatesState, File: file, Encrypted: true, Backup: saved.BackedUp})
 	}

@@ -12,81 +12,81 @@ import (
 	"github.com/meshgw/meshgw/node/members/calls"
 )
 
-func (g *gateway) gossipConfig(
+func (n *Node) gossipConfig(
 	queries map[string]func([]byte) []byte,
 	services map[string]gossip.Service,
 ) gossip.Config {
-	c := g.self.Config.Gossip
+	c := n.self.Config.Gossip
 	// Without this file, the keys seem to be newer than they are.
-	encrypted, _ := datadir.ReadJSON[map[string]uint64](g.self.Dir, keyUsageFile)
+	encrypted, _ := datadir.ReadJSON[map[string]uint64](n.self.Dir, keyUsageFile)
 	var secure *gossip.StreamTLS
-	if g.meshTLS.Enabled() {
+	if n.meshTLS.Enabled() {
 		secure = &gossip.StreamTLS{
-			Client: g.meshTLS.StreamClient,
-			Server: g.meshTLS.StreamServer,
+			Client: n.meshTLS.StreamClient,
+			Server: n.meshTLS.StreamServer,
 			Prefer: c.Streams == "prefer",
 		}
 	}
 	// The relay service makes calls on behalf of another node's callAll.
 	services[calls.RelayService] = func(q []byte) ([]byte, error) {
-		return calls.ServeRelay(q, g.self.Now, g.mesh.Call)
+		return calls.ServeRelay(q, n.self.Now, n.mesh.Call)
 	}
 	return gossip.Config{
-		Name:             g.self.Config.Node.Name,
-		ID:               g.self.Identity.ID,
-		Region:           g.self.Config.Node.Region,
+		Name:             n.self.Config.Node.Name,
+		ID:               n.self.Identity.ID,
+		Region:           n.self.Config.Node.Region,
 		Bind:             c.Bind,
 		Advertise:        c.Advertise,
 		RPC:              c.RPC,
 		RPCAuth:          string(c.RPCAuth),
 		Seeds:            c.Join,
-		Peers:            members.SavedPeers(g.self.Dir),
+		Peers:            members.SavedPeers(n.self.Dir),
 		Profile:          gossip.Profile(c.Profile),
 		KeyringFile:      c.KeyringFile,
 		ReplaceFile:      datadir.ReplaceAnywhere,
-		RetiredKeys:      g.retiredKeys,
+		RetiredKeys:      n.retiredKeys,
 		Sealed:           encrypted,
 		ReconnectTimeout: c.ForgetFailedAfter,
 		TLS:              secure,
 		Queries:          queries,
 		Services:         services,
-		Datagrams:        g.datagramServices(),
-		OnChange:         g.memberChanged,
+		Datagrams:        n.datagramServices(),
+		OnChange:         n.memberChanged,
 		OnMove: func() {
-			g.report.Publish()
-			g.addresses.Moved()
+			n.report.Publish()
+			n.addresses.Moved()
 		},
-		OnLeaveCommand: func() { g.limiter.Retire() },
-		Network:        g.self.env.Gossip,
+		OnLeaveCommand: func() { n.limiter.Retire() },
+		Network:        n.self.env.Gossip,
 	}
 }
 
-func (g *gateway) planeConfig() dataplane.Config {
+func (n *Node) planeConfig() dataplane.Config {
 	var link func(node string) *tls.Config
-	if g.self.Config.Listen.Mesh != "" {
-		link = g.meshTLS.LinkClient
+	if n.self.Config.Listen.Mesh != "" {
+		link = n.meshTLS.LinkClient
 	}
 	var linkRevoked func([]*x509.Certificate) bool
-	if g.enrollment != nil {
-		linkRevoked = g.enrollment.IsRevokedLink
+	if n.enrollment != nil {
+		linkRevoked = n.enrollment.IsRevokedLink
 	}
 	var traced func(*telemetry.Record)
-	if g.observability.spans != nil {
-		traced = g.observability.spans.Add
+	if n.observability.spans != nil {
+		traced = n.observability.spans.Add
 	}
 	var challenge func(host, token string) string
-	if c := g.automatic.certificates; c != nil {
+	if c := n.automatic.certificates; c != nil {
 		challenge = c.HTTPChallenge
 	}
-	live := g.self.Live.Load()
+	live := n.self.Live.Load()
 	return dataplane.Config{
 		Link:             link,
 		LinkRevoked:      linkRevoked,
 		Challenge:        challenge,
 		Traced:           traced,
 		TraceRatio:       live.Tracing.Ratio,
-		Node:             g.self.Config.Node.Name,
-		Region:           g.self.Config.Node.Region,
+		Node:             n.self.Config.Node.Name,
+		Region:           n.self.Config.Node.Region,
 		TrustedProxies:   live.TrustedProxies,
 		ForwardedHost:    live.Forwarded.Host,
 		ForwardedPrefix:  live.Forwarded.Prefix,
@@ -96,27 +96,27 @@ func (g *gateway) planeConfig() dataplane.Config {
 		MaxInflight:      live.MaxInflight,
 		MaxConns:         live.MaxConns,
 		MaxConnsPerIP:    live.MaxConnsPerIP,
-		AccessLog:        g.self.accessLog(),
-		Control:          g.addresses.IsManagementAddr,
-		Banned:           g.bans.Contains,
-		StoredTenants:    g.tenants.ForRequests(),
-		EndpointSets:     g.sets,
-		Secrets:          g.secrets.Find,
+		AccessLog:        n.self.accessLog(),
+		Control:          n.addresses.IsManagementAddr,
+		Banned:           n.bans.Contains,
+		StoredTenants:    n.tenants.ForRequests(),
+		EndpointSets:     n.sets,
+		Secrets:          n.secrets.Find,
 		DrainFinish:      live.Drain.FinishIn,
-		Traffic:          g.observability.traffic,
-		Requests:         g.observability.requests,
-		Limiter:          g.limiter,
-		Secret:           g.limiter.Secret,
-		Credentials:      g.credentials,
-		Features:         g.features.all,
-		Now:              g.self.Now,
-		Dial:             g.self.env.Dial,
-		Resolve:          g.self.env.Resolve,
-		SocketDirs:       g.self.Config.SocketDirs,
+		Traffic:          n.observability.traffic,
+		Requests:         n.observability.requests,
+		Limiter:          n.limiter,
+		Secret:           n.limiter.Secret,
+		Credentials:      n.credentials,
+		Features:         n.features.all,
+		Now:              n.self.Now,
+		Dial:             n.self.env.Dial,
+		Resolve:          n.self.env.Resolve,
+		SocketDirs:       n.self.Config.SocketDirs,
 
 		IdleTimeout:      live.IdleTimeout,
 		ProxyIdleTimeout: live.ProxyIdleTimeout,
-		MaxRequestLine:   g.self.Config.MaxRequestLine,
-		MaxHeader:        g.self.Config.MaxHeader,
+		MaxRequestLine:   n.self.Config.MaxRequestLine,
+		MaxHeader:        n.self.Config.MaxHeader,
 	}
 }

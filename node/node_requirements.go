@@ -183,9 +183,9 @@ func (r *requirements) missingListener() func(*routetable.CompiledRoute) error {
 }
 
 // knownRegions returns the regions that have nodes. A failed node counts, because it is reported as such.
-func (g *gateway) knownRegions() regions.Known {
-	known := regions.Known{g.self.Config.Node.Region: {}}
-	for _, m := range g.members.All() {
+func (n *Node) knownRegions() regions.Known {
+	known := regions.Known{n.self.Config.Node.Region: {}}
+	for _, m := range n.members.All() {
 		region := cmp.Or(m.Report.Region, m.Member.Region)
 		if region != "" && m.Member.Node && m.Member.Status != api.MemberLeft {
 			known[region] = struct{}{}
@@ -195,6 +195,6 @@ func (g *gateway) knownRegions() regions.Known {
 }
 
 // unknownRegions implements table.Hooks.UnknownRegions.
-func (g *gateway) unknownRegions(spec *routetable.Spec) routetable.Problems {
-	return g.knownRegions().Warnings(spec)
+func (n *Node) unknownRegions(spec *routetable.Spec) routetable.Problems {
+	return n.knownRegions().Warnings(spec)
 }

@@ -1,0 +1,367 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/gossip/retiredkeys"
+	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/state/rotating"
+	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/availability"
+	"github.com/meshgw/meshgw/node/backup"
+	"github.com/meshgw/meshgw/node/bans"
+	"github.com/meshgw/meshgw/node/endpointsets"
+	"github.com/meshgw/meshgw/node/enroll"
+	"github.com/meshgw/meshgw/node/health"
+	"github.com/meshgw/meshgw/node/keystore"
+	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/listeners"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/members/reach"
+	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/node/regions"
+	"github.com/meshgw/meshgw/node/routes"
+	"github.com/meshgw/meshgw/node/routes/drift"
+	"github.com/meshgw/meshgw/node/routes/meshroutes"
+	"github.com/meshgw/meshgw/node/routes/trials"
+	"github.com/meshgw/meshgw/node/secrets"
+	"github.com/meshgw/meshgw/node/startup"
+	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// meshRef refers to the mesh before it exists. gossip.New needs the node's states and services, and these in turn use
+// the mesh once the node runs. A constructor may keep a meshRef, but must not call it or bind its methods.
+type meshRef struct{ *gossip.Mesh }
+
+// open creates the parts, and acquires everything that may be missing or in use. queries and services are the
+// handlers for Serf queries and for calls from other nodes.
+func (n *Node) open(queries map[string]func([]byte) []byte, services map[string]gossip.Service) error {
+	enrollment, err := enroll.New(&n.self.Config, n.self.Now, n.self.Log)
+	if err != nil {
+		return err
+	}
+	n.features.all = append(n.features.all, enrollment.Feature())
+	if n.self.Config.MeshTLS.Auto {
+		n.enrollment = enrollment
+	}
+	if err := n.self.open(); err != nil {
+		return err
+	}
+	if err := enrollment.Prepare(n.self.Dir.Write); err != nil {
+		return err
+	}
+	n.mesh = new(meshRef)
+	n.members = members.New(members.Config{
+		Mesh:        n.mesh,
+		Self:        n.self.Identity,
+		Large:       n.self.env.LargeMesh,
+		ForgetAfter: n.self.Config.Gossip.ForgetFailedAfter,
+		IsSynced:    func() bool { return isClosed(n.mesh.Synced(nodesState)) },
+	})
+	n.reach = reach.NewMonitor(gossipPort{n.self, n.mesh, n.members})
+	n.calls = newMeshCalls(n.self, n.mesh, n.members)
+	n.states = saved.NewTable(n.self.encryptsGossip())
+
+	if err := n.loadStates(); err != nil {
+		return err
+	}
+	if err := n.createParts(); err != nil {
+		return err
+	}
+	if err := n.createMesh(queries, services); err != nil {
+		return err
+	}
+	fetcher := n.newFetcher()
+	if err := n.openPorts(fetcher); err != nil {
+		return err
+	}
+	damage := startup.FindDamage(n.self.Dir, n.self.Config.DataDir, n.states, n.record)
+	n.noteIfAlone()
+	if err := n.routes.ApplyFile(); err != nil {
+		return err
+	}
+
+	n.createDataPlane()
+	n.startup = startup.New(startup.Config{
+		Self:            &n.self.Node,
+		Routes:          n.routes,
+		Fetcher:         fetcher,
+		Damage:          damage,
+		RetiredKeys:     n.retiredKeys,
+		OutdatedChanged: n.report.Publish,
+		ExpectedTable:   n.members.ExpectedTable,
+		AwaitPeers:      n.awaitPeers,
+		UseStates:       n.useStates,
+		SaveStates:      n.saveStates,
+		UseCounts:       n.useCounts,
+	})
+	n.record.DistrustWhile(n.startup.MisleadsPeers)
+	n.report.HoldBackWhile(n.startup.IsOutdated)
+	n.availability = availability.New(availability.Config{
+		Self:         &n.self.Node,
+		Routes:       n.routes,
+		Plane:        n.plane,
+		Members:      n.members,
+		Startup:      n.startup,
+		Report:       n.report,
+		Rotation:     n.rotation,
+		PushRequests: func() { n.mesh.Push(rotationState) },
+		Call:         n.mesh.Call,
+	})
+	n.routes.Start(n.tableHooks())
+	n.tableListeners.Start(n.plane, n.report.Publish)
+	n.connectEnrollment(enrollment)
+	return nil
+}
+
+// loadStates creates the replicated states that depend on no other part, and loads those that open their own files.
+// The callbacks that it passes run only after open has returned or, for Lacks and Secret, when open applies the route file.
+func (n *Node) loadStates() (err error) {
+	self := n.self
+	cfg := &n.self.Config
+	n.tenants = newTenants(n)
+	n.routes, err = routes.Open(routes.Config{
+		Node:        cfg.Node.Name,
+		File:        cfg.RoutesFile,
+		Upstream:    cfg.Upstream,
+		Alone:       self.isAlone(),
+		Now:         self.Now,
+		Unsupported: dataplane.Unsupported,
+		Lacks: func(rules []*routetable.CompiledRoute, upstreams []*routetable.CompiledUpstream) []api.Mistake {
+			return n.needs.lacks(rules, upstreams)
+		},
+		Secret:        func() *quota.Secret { return n.limiter.Secret() },
+		StoredTenants: n.tenants,
+	}, self.Dir, self.Log)
+	if err != nil {
+		return err
+	}
+	if err := n.openRecord(); err != nil {
+		return err
+	}
+	if n.limitState, err = limits.OpenState(self.Dir, self.Now, self.Log); err != nil {
+		return err
+	}
+	bansConfig := bans.Config{Node: cfg.Node.Name, Now: self.Now, Push: n.states.Pusher(bansState)}
+	if n.bans, err = bans.Open(bansConfig, self.Dir, self.Log); err != nil {
+		return err
+	}
+	n.sets = endpointsets.New(cfg.Node.Name, cfg.Node.Region, self.Now, func() { n.plane.RefreshEndpoints() })
+	n.secrets = secrets.New(self.encryptsGossip, self.Now, n.tablesInService, n.secretsChanged)
+	n.tickets = rotating.New(rotating.Config{
+		Name:     ticketKeysState,
+		Lifetime: listeners.TicketLifetime,
+		Now:      self.Now,
+		Push:     n.states.Push,
+	})
+	n.retiredKeys = retiredkeys.New(retiredkeys.Config{
+		Started: self.Started,
+		Now:     self.Now,
+		Record:  n.record,
+		Push:    n.states.Push,
+	})
+	n.health = health.New(self.Identity.ID, self.Identity.Incarnation, cfg.Node.Region)
+	n.rotation = availability.NewRotation()
+	n.tallies = members.NewTallies()
+	return nil
+}
+
+// createParts creates the parts that must exist before the mesh. It opens no port.
+func (n *Node) createParts() (err error) {
+	self := n.self
+	n.ports = listeners.NewFromSettings(&self.Node, n.tickets)
+	n.tableListeners = listeners.NewFromTable(&self.Node, n.routes, n.ports, n.secrets.Find, n.tickets)
+	n.addresses = listeners.NewAddresses(&self.Node, n.mesh, n.ports, n.tableListeners)
+
+	n.credentials = keystore.New(self.Dir, n.addresses.IsForbiddenAddr, self.Log)
+	n.credentials.UseSecrets(n.secrets.Find)
+	if n.meshTLS, err = keystore.LoadMeshTLS(self.Config.Node.Name, self.Config.MeshTLS, self.Now); err != nil {
+		return err
+	}
+	if n.automatic, err = newAutomaticTLS(self, n.members, n.ports.FilesForClients); err != nil {
+		return err
+	}
+	n.automatic.askThrough(askTransport(n))
+	n.needs = newRequirements(self, n.routes, n.members, &n.features, n.credentials, n.secrets.Find)
+
+	publicAddresses := formatAddresses(self.Config.DNS.PublicAddresses)
+	n.report = availability.NewReport(
+		&self.Node,
+		n.members.Roster,
+		n.routes,
+		n.addresses,
+		n.automatic.sharedAuthority(),
+		publicAddresses,
+		n.states.Pusher(nodesState),
+	)
+	if n.observability, err = newObservability(self, n.mesh, n.calls, n.report); err != nil {
+		return err
+	}
+	n.convergence = drift.NewConvergence(n.observability.registry)
+	n.gone = members.GoneMembers{}
+	n.peers = members.NewPeerSaver(&self.Node, n.mesh)
+	n.dns = newMeshDNS(self, n.mesh, n.members, n.reach, n.report)
+
+	n.limitMesh = limitMesh{
+		gossipPort: gossipPort{self, n.mesh, n.members},
+		reach:      n.reach,
+		absent:     members.NewAbsentPeers(self.Config.Gossip),
+		hasData:    func() bool { return n.startup.IsDone() && !n.record.IsIncomplete() },
+	}
+	n.limiter = limits.Config{
+		ReclaimAfter: self.Config.Gossip.ReclaimLimitsAfter,
+		Reach:        n.reach,
+		Routes:       n.routes,
+	}.New(self.Identity, n.limitMesh, n.limitState, self.Log)
+	n.members.OnArrival(n.limiter.MembersChanged)
+	n.trials = trials.New(trials.Config{
+		Node:        self.Config.Node.Name,
+		ID:          self.Identity.ID,
+		Incarnation: self.Identity.Incarnation,
+		Routes:      n.routes,
+		Now:         self.Now,
+		Log:         self.Log,
+		Mesh: trialMesh{
+			mesh:     n.mesh,
+			members:  n.members,
+			requests: n.observability.requests,
+			publish:  n.publishTables,
+		},
+	})
+	n.features.create(n)
+	n.lastBackup = backup.OpenLastSave(self.Dir, self.Now, self.Log)
+	n.features.all = append(n.features.all, backupFeature(n))
+	return nil
+}
+
+// createMesh creates the mesh with the states and services of the node and its features.
+func (n *Node) createMesh(queries map[string]func([]byte) []byte, services map[string]gossip.Service) (err error) {
+	if err := n.states.Add(n.stateRows()...); err != nil {
+		return err
+	}
+	if err := n.features.join(n.states, services); err != nil {
+		return err
+	}
+	gossipConfig := n.gossipConfig(queries, services)
+	gossipConfig.Record = n.record
+	if n.mesh.Mesh, err = gossip.New(gossipConfig, gossipStates(n.states), n.self.Log); err != nil {
+		return err
+	}
+	n.states.Connect(n.mesh.Push)
+	return nil
+}
+
+// openPorts opens all ports before anything is served, so that a port in use is found in time. It also loads the
+// remaining states, which may need the keyring that the mesh reads when it listens.
+func (n *Node) openPorts(fetcher *startup.Fetcher) (err error) {
+	if n.admin.tokens, err = readAdminTokens(&n.self.Config); err != nil {
+		return err
+	}
+	if err := n.mesh.Listen(); err != nil {
+		return err
+	}
+	n.automatic.open(n.mesh.Mesh, n.addresses.Announced.Load, n.dns.publisher)
+	if err := n.states.Open(n.self.Dir, n.mesh.Mesh, fetcher.MeshFor, n.self.Log); err != nil {
+		return err
+	}
+	if !n.self.IsSimulated {
+		n.ports.TakePassed(n.self.Log)
+	}
+	if n.ports.Bound.DNS, err = n.dns.listen(n.ports.Passed, n.observability.registry); err != nil {
+		return err
+	}
+	if err := n.ports.Open(&n.self.Node, n.automatic.certificates, n.meshTLS); err != nil {
+		return err
+	}
+	n.admin.local = n.admin.newLocalAccess(n.self, n.ports.Bound.Admin)
+	return nil
+}
+
+// createDataPlane creates the data plane with the current table.
+func (n *Node) createDataPlane() {
+	current := n.routes.Table()
+	cfg := n.planeConfig()
+	cfg.IsIncomplete = func() bool { return !n.startup.DataState().HasTenants() }
+	cfg.IsStarting = func() bool { return n.report.Phase() == roster.Starting }
+	n.plane = dataplane.New(cfg, n.self.Log, n.observability.registry)
+	if n.ports.HTTP3 != nil {
+		n.plane.AddHTTP3(n.ports.HTTP3, 0)
+	}
+	n.features.connect(n.plane.Proxy())
+	n.features.registerMetrics(n.observability.registry)
+	n.features.prepare(current, nil)
+	n.plane.Publish(current)
+	n.credentials.Retain(current)
+	n.automatic.setRoutes(current)
+	n.regionLinks = regions.NewLinks(regions.LinksConfig{
+		Region:     n.self.Config.Node.Region,
+		Enabled:    n.self.Config.Listen.Mesh != "",
+		Nodes:      n.members.LinkedNodes,
+		Table:      n.routes.Table,
+		SetRegions: n.sets.Regions,
+		Check:      n.plane.CheckLink,
+	}, n.self.Log)
+}
+
+// tableHooks returns what the route table needs from the other parts. Each provider fills in its own hooks.
+func (n *Node) tableHooks() routes.Hooks {
+	hooks := routes.Hooks{
+		Edited: func() {
+			n.states.Push(routesState)
+			n.convergence.Add(n.routes.Store().Table().Version(), time.Now())
+		},
+		Served:        n.tableServed,
+		ReportChanged: n.report.Publish,
+
+		MemberSynced:      n.mesh.Synced(routesState),
+		UnknownRegions:    n.unknownRegions,
+		WithoutMonths:     func() []string { return members.Before(roster.LimitPlans, n.members.All()) },
+		WithoutOverage:    func() []string { return members.Before(roster.LimitLedger, n.members.All()) },
+		AdminAddress:      func() string { return n.ports.Bound.Admin },
+		MissingSecrets:    n.secrets.Missing,
+		LacksForListeners: n.tableListeners.Lacks,
+		ExplainIntercept:  n.features.explain,
+		RedirectsToHTTPS:  httpsRedirect(n).Applies,
+	}
+	n.needs.fillHooks(&hooks)
+	n.members.FillHooks(&hooks)
+	n.startup.FillHooks(&hooks)
+	n.trialRoutes().FillHooks(&hooks)
+	return hooks
+}
+
+// trialRoutes returns the route table together with the checks and trials that involve the whole mesh.
+func (n *Node) trialRoutes() meshroutes.Routes {
+	return meshroutes.New(n.routes, n.trials, n.calls.callAll).During(n.startup)
+}
+
+// close releases what open has acquired, unless serve has closed it.
+func (n *Node) close() {
+	if n.ports != nil {
+		n.ports.Close()
+	}
+	if n.dns != nil {
+		n.dns.close()
+	}
+	if n.mesh != nil && n.mesh.Mesh != nil {
+		n.mesh.Close()
+	}
+	n.self.close()
+}
+
+// awaitPeers returns when the limiter knows the other nodes, and the data plane can send requests to their regions.
+func (n *Node) awaitPeers(ctx context.Context) {
+	n.limitMesh.introduceTo(ctx, n.limiter)
+	n.releaseRequests()
+	region := n.self.Config.Node.Region
+	isElsewhere := func(info members.Info) bool { return info.Alive() && info.Member.Node && info.Member.Region != region }
+	if slices.ContainsFunc(n.members.All(), isElsewhere) {
+		loop.Pause(ctx, planningDelay)
+	}
+}
