@@ -8,7 +8,7 @@ work=$(mktemp -d)
 trap 'git worktree remove --force "$work/old"; rm -rf "$work"' EXIT
 git worktree add --quiet --detach "$work/old" "$release"
 
-packages="crdt dataplane failover quota routetable routetable/replica telemetry"
+packages="dataplane failover internal/state/crdt internal/telemetry quota routetable routetable/replica"
 both=
 for pkg in $packages; do
 	[ -d "$work/old/$pkg" ] || continue # it is new

@@ -15,7 +15,7 @@ export const sources = `${repository}/blob/${process.env.SITE_REF || 'main'}/`
 export const downloads = {
   'schemas/routes.json': 'routetable/schema.json',
   'schemas/settings.json': 'docs/reference/settings.schema.json',
-  'openapi.json': 'internal/openapi/openapi.json',
+  'openapi.json': 'node/admin/openapi/openapi.json',
 }
 
 // The page on which Swagger UI shows openapi.json. It is not built by VitePress.
