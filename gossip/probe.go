@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 )
 
-// This file only collects evidence. Package node/internal/reach decides from it whether a node is reachable.
+// This file only collects evidence. Package node/members/reach decides from it whether a node is reachable.
 
 // A ProbeResult is the result of probing one node directly. For Serf a node is alive if
 // any member reaches it, so only a direct probe finds a broken path between two nodes.

@@ -18,6 +18,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/routetable/routefile"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // startForOpenAPI starts a node that has all features, a gossip key and the chaos calls.
@@ -58,7 +59,7 @@ func TestOpenAPIDescribesExactlyTheRoutesOfTheAdminPort(t *testing.T) {
 	for _, pattern := range served {
 		isForPeople := slices.Contains([]string{"/", "GET /{$}", "GET /ui/"}, pattern) || strings.HasPrefix(pattern, "GET /debug/pprof/")
 		if !isForPeople && !slices.Contains(described, pattern) {
-			t.Errorf("%s is not described. Give its row a group, and run: go test ./internal/openapi -update", pattern)
+			t.Errorf("%s is not described. Give its row a group, and run: go test ./node/admin/openapi -update", pattern)
 		}
 	}
 	for _, pattern := range described {
@@ -272,11 +273,7 @@ func TestOpenAPIMatchesEveryBlockOfAnExportedRouteFile(t *testing.T) {
 	t.Parallel()
 	n, _ := startForOpenAPI(t, "a")
 	d := readDescription(t, n.addresses.All().Admin)
-	examples, err := filepath.Glob("../routetable/testdata/examples/*.yaml")
-	if err != nil || len(examples) == 0 {
-		t.Fatalf("found no examples: %v", err)
-	}
-	for _, name := range examples {
+	for _, name := range repo.Glob(t, "routetable/testdata/examples/*.yaml") {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/node/nameserver"
 	"github.com/meshgw/meshgw/node/routes/drift"
 	"github.com/meshgw/meshgw/test/docpage"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 var update = flag.Bool("update", false, "rewrite the parts of the docs that are made from the code")
@@ -52,7 +53,7 @@ func TestTheReferenceHasEveryMetric(t *testing.T) {
 		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |\n", found[1], labels, help))
 	}
 	slices.Sort(rows)
-	if err := docpage.Check("../docs/reference/metrics.md", "metrics", "| Metric | Labels | Description |\n| --- | --- | --- |\n"+strings.Join(rows, ""), *update); err != nil {
+	if err := docpage.Check(repo.Path(t, "docs/reference/metrics.md"), "metrics", "| Metric | Labels | Description |\n| --- | --- | --- |\n"+strings.Join(rows, ""), *update); err != nil {
 		t.Error(err)
 	}
 }

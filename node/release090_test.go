@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // The data directory, the backup and the messages of 0.9.0 come from one mesh of two nodes. Monthly counts and bans
@@ -16,7 +18,7 @@ func TestTheDataDirectoryOfRelease090OpensCompletely(t *testing.T) {
 	cfg := configWithACME(t)
 	cfg.Gossip.KeyringFile = filepath.Join(t.TempDir(), "keyring.json")
 	err := errors.Join(
-		os.CopyFS(cfg.DataDir, os.DirFS("../test/e2e/testdata/releases/0.9.0")),
+		os.CopyFS(cfg.DataDir, os.DirFS(repo.Path(t, "test/e2e/testdata/releases/0.9.0"))),
 		os.Remove(filepath.Join(cfg.DataDir, "drain.json")), // a drained node would not become ready
 		os.WriteFile(cfg.Gossip.KeyringFile, []byte(`["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="]`), 0o600))
 	if err != nil {

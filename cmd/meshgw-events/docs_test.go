@@ -15,12 +15,13 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 func TestCommandsOfTheManual(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/events.md")
+	page, err := os.ReadFile(repo.Path(t, "docs/events.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

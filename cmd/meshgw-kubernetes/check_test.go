@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // The tests that call run are not parallel, because controller-runtime keeps --kubeconfig in a global variable.
@@ -54,10 +56,7 @@ func TestCheckSaysByIngressWhatWillBeDifferent(t *testing.T) {
 
 func TestTheReferenceListsTheDifferencesThatCheckPrints(t *testing.T) {
 	t.Parallel()
-	guide, err := os.ReadFile("../../docs/reference/ingress.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	guide := repo.Read(t, "docs/reference/ingress.md")
 	for _, text := range commonDifferences() {
 		if !strings.Contains(strings.ReplaceAll(string(guide), "`", ""), text) {
 			t.Errorf("docs/reference/ingress.md lacks %q", text)

@@ -19,6 +19,7 @@ import (
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
 	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // asGrpcurl is set in processes that are to do what `grpcurl -plaintext TARGET list` does.
@@ -56,10 +57,7 @@ func listServices(target string) error {
 // The first commands of the page as they stand there, on an address of loopback that nobody else uses.
 func TestTheCommandsOfThePage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/grpc-clients.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := repo.Read(t, "docs/grpc-clients.md")
 	_, commands, _ := strings.Cut(string(page), "```sh\n")
 	commands, _, _ = strings.Cut(commands, "```")
 	pid := os.Getpid()

@@ -14,12 +14,18 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/node/backup"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
-const (
-	sampleBackup  = "../../node/testdata/backups/0.8.0.backup"
-	sampleKeyring = "../../node/testdata/backups/keyring.json"
-)
+func sampleBackup(t *testing.T) string {
+	t.Helper()
+	return repo.Path(t, "node/testdata/backups/0.8.0.backup")
+}
+
+func sampleKeyring(t *testing.T) string {
+	t.Helper()
+	return repo.Path(t, "node/testdata/backups/keyring.json")
+}
 
 // runBackup runs a subcommand of "meshgw backup", and returns its exit code and all that it has printed.
 func runBackup(t *testing.T, args ...string) (code int, printed string) {
@@ -31,7 +37,7 @@ func runBackup(t *testing.T, args ...string) (code int, printed string) {
 
 func readSampleBackup(t *testing.T) []byte {
 	t.Helper()
-	file, err := os.ReadFile(sampleBackup)
+	file, err := os.ReadFile(sampleBackup(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +74,7 @@ func wantNoRestore(t *testing.T, path, keyring, reason string) {
 func TestInspectAndRestoreRefuseABackupThatIsCutOrChanged(t *testing.T) {
 	t.Parallel()
 	whole := readSampleBackup(t)
-	if code, out := runBackup(t, "inspect", sampleBackup); code != exitOK {
+	if code, out := runBackup(t, "inspect", sampleBackup(t)); code != exitOK {
 		t.Fatalf("the whole backup is refused: %s", out)
 	}
 	path := filepath.Join(t.TempDir(), "copy")
@@ -84,7 +90,7 @@ func TestInspectAndRestoreRefuseABackupThatIsCutOrChanged(t *testing.T) {
 			if code, out := runBackup(t, "inspect", path); code != exitFailed {
 				t.Fatalf("byte %d: inspect exited with %d: %s", at, code, out)
 			}
-			wantNoRestore(t, path, sampleKeyring, path)
+			wantNoRestore(t, path, sampleKeyring(t), path)
 		}
 	}
 }
@@ -93,7 +99,7 @@ func TestInspectKeepsItsNoteAboutTheChecksumOutOfStandardOutput(t *testing.T) {
 	t.Parallel()
 	const note = "Only the checksum was verified"
 	var stdout, stderr bytes.Buffer
-	if code := run(t.Context(), []string{"backup", "inspect", sampleBackup}, &stdout, &stderr); code != exitOK {
+	if code := run(t.Context(), []string{"backup", "inspect", sampleBackup(t)}, &stdout, &stderr); code != exitOK {
 		t.Fatalf("inspect exited with %d: %s", code, &stderr)
 	}
 	if out := stdout.String(); !strings.HasPrefix(out, "The backup is whole.\nSaved: ") || strings.Contains(out, note) {
@@ -115,7 +121,7 @@ func TestRestoreNamesWhyItRefusesABackup(t *testing.T) {
 		"is not a backup":    []byte("routes: []\n"),
 		"content is invalid": withNewChecksum(forged),
 	} {
-		wantNoRestore(t, writeBackupFile(t, filepath.Join(t.TempDir(), "copy"), file), sampleKeyring, reason)
+		wantNoRestore(t, writeBackupFile(t, filepath.Join(t.TempDir(), "copy"), file), sampleKeyring(t), reason)
 	}
 	dir := t.TempDir()
 	otherKey := writeBackupFile(t, filepath.Join(dir, "other.json"), []byte(`["AAAAAAAAAAAAAAAAAAAAAA=="]`))
@@ -132,7 +138,7 @@ func TestRestoreNeedsAnEmptyDirectoryAndKeepsItsOwner(t *testing.T) {
 	if owner == 0 && os.Chown(dir, 1234, 1234) == nil {
 		owner = 1234
 	}
-	restore := []string{"restore", sampleBackup, "--data-dir", dir, "--keyring", sampleKeyring}
+	restore := []string{"restore", sampleBackup(t), "--data-dir", dir, "--keyring", sampleKeyring(t)}
 	if code, out := runBackup(t, restore...); code != exitOK {
 		t.Fatal(out)
 	}

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 func TestCertDowngradeJoinsTheFilesWithTheKeyringOfTheDataDirectory(t *testing.T) {
@@ -17,7 +19,7 @@ func TestCertDowngradeJoinsTheFilesWithTheKeyringOfTheDataDirectory(t *testing.T
 	keyring, err := json.Marshal([][]byte{[]byte("0123456789abcdef0123456789abcdef")}) // the key of the sample
 	err = errors.Join(
 		err,
-		os.CopyFS(dir, os.DirFS("../../node/certificates/testdata/parts")),
+		os.CopyFS(dir, os.DirFS(repo.Path(t, "node/certificates/testdata/parts"))),
 		os.WriteFile(filepath.Join(dir, "identity.json"), nil, 0o600),
 	)
 	if err != nil {

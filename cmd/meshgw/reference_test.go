@@ -11,14 +11,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/meshgw/meshgw/test/docpage"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 var update = flag.Bool("update", false, "rewrite the parts of the docs that are made from the code")
 
-const reference = "../../docs/reference/commands.md"
+const reference = "docs/reference/commands.md"
 
 func TestTheReferenceHasEveryCommandWithItsFlags(t *testing.T) {
-	if err := docpage.Check(reference, "commands", commandSections(), *update); err != nil {
+	if err := docpage.Check(repo.Path(t, reference), "commands", commandSections(), *update); err != nil {
 		t.Error(err)
 	}
 }

@@ -1,5 +1,5 @@
 // Package filter is the contract between a node and its features. A feature is a directory below
-// internal/features whose constructor returns a [Feature]. README.md explains how to add one.
+// dataplane/feature whose constructor returns a [Feature]. README.md explains how to add one.
 //
 // A request meets the features in this order:
 //

@@ -1,3 +1,3 @@
 // Package ratelimit finds the limit for a descriptor of Envoy's rate limit service. The service itself is
-// in internal/features/ratelimits.
+// in dataplane/feature/ratelimits.
 package live

@@ -5,8 +5,6 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,17 +14,14 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/doctor"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // inspectSources visits the syntax of the package, without its tests.
 func inspectSources(t *testing.T, visit func(at token.Position, n ast.Node)) {
 	t.Helper()
-	paths, err := filepath.Glob("*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
 	files := token.NewFileSet()
-	for _, path := range append(paths, "../api/doctor.go") {
+	for _, path := range repo.Glob(t, "node/doctor/*.go", "api/doctor.go") {
 		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}
@@ -71,10 +66,7 @@ func codeOf(literal *ast.CompositeLit) ast.Expr {
 // documentedCodes returns the codes in the manual's table.
 func documentedCodes(t *testing.T) (codes []string) {
 	t.Helper()
-	page, err := os.ReadFile("../docs/troubleshooting.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := repo.Read(t, "docs/troubleshooting.md")
 	_, table, _ := strings.Cut(string(page), "| Check | Codes |")
 	table, _, _ = strings.Cut(table, "\n\n")
 	for row := range strings.Lines(table) {

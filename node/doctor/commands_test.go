@@ -10,18 +10,15 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/node/doctor"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
-// The commands of commands.go are typed at a real mesh by a test of internal/testing/e2e: this
+// The commands of commands.go are typed at a real mesh by a test of test/e2e: this
 // one sees to it that findings have no others.
 func TestFindingsHaveOnlyCommandsThatAreTried(t *testing.T) {
-	files, err := filepath.Glob("*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
 	found := 0
-	for _, name := range files {
-		if strings.HasSuffix(name, "_test.go") || name == "commands.go" {
+	for _, name := range repo.Glob(t, "node/doctor/*.go") {
+		if strings.HasSuffix(name, "_test.go") || filepath.Base(name) == "commands.go" {
 			continue
 		}
 		text, err := os.ReadFile(name)

@@ -9,10 +9,12 @@ import (
 
 	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 func TestTheJSONDocumentsAgreeWithTheProtoFile(t *testing.T) {
-	compiler := protocompile.Compiler{Resolver: &protocompile.SourceResolver{ImportPaths: []string{"../state/formats"}}}
+	compiler := protocompile.Compiler{Resolver: &protocompile.SourceResolver{ImportPaths: []string{repo.Path(t, "internal/state/formats")}}}
 	messages := must(compiler.Compile(t.Context(), "enrollment.proto"))[0].Messages()
 	names := map[reflect.Type]string{
 		reflect.TypeFor[state](): "Enrollment", reflect.TypeFor[authority](): "Authority", reflect.TypeFor[invitation](): "Invitation",

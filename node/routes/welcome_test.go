@@ -1,16 +1,14 @@
 package routes
 
 import (
-	"os"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 func TestThePackagesWelcomeRouteIsDeletedWithItsFile(t *testing.T) {
 	t.Parallel()
-	welcome, err := os.ReadFile("../../deploy/packages/routes.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	welcome := repo.Read(t, "deploy/packages/routes.yaml")
 	n := &fileNode{t: t, dir: t.TempDir()}
 	n.write(string(welcome))
 	n.start()

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 var update = flag.Bool("update", false, "rewrite the pages that are made from the code")
@@ -471,7 +473,7 @@ func FuzzSettingsFile(f *testing.F) {
 }
 
 func TestTheSettingsPageIsOfThisTable(t *testing.T) {
-	page := filepath.Join("..", "..", "docs", "settings.md")
+	page := repo.Path(t, "docs/settings.md")
 	want := settingsPage()
 	if *update {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {

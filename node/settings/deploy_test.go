@@ -9,13 +9,15 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // What deploy/ gives to users is held to the settings that there are.
 
 func TestTheSettingsForSystemdAreValid(t *testing.T) {
 	keyring := map[string][]string{"keyring": {"testdata/keyring.json"}} // is looked into
-	cfg, err := Load(keyring, nil, "../../deploy/systemd/meshgw.yaml")
+	cfg, err := Load(keyring, nil, repo.Path(t, "deploy/systemd/meshgw.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,10 +27,7 @@ func TestTheSettingsForSystemdAreValid(t *testing.T) {
 }
 
 func TestTheVariablesForKubernetesAreSettings(t *testing.T) {
-	manifest, err := os.ReadFile("../../deploy/kubernetes/meshgw.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	manifest := repo.Read(t, "deploy/kubernetes/meshgw.yaml")
 	known := map[string]bool{"MESHGW_TOKEN": true, "MESHGW_KUBERNETES_TOKEN": true} // of the commands, and in the file of admin tokens
 	for _, s := range Settings() {
 		known[s.Env()] = true
@@ -89,10 +88,7 @@ type securityContext struct {
 // objects reads deploy/kubernetes: the nodes, and the service for clients.
 func objects(t *testing.T) (nodes, clients manifest) {
 	t.Helper()
-	data, err := os.ReadFile("../../deploy/kubernetes/meshgw.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := repo.Read(t, "deploy/kubernetes/meshgw.yaml")
 	for doc := range strings.SplitSeq(string(data), "\n---\n") {
 		var m manifest
 		if err := yaml.Unmarshal([]byte(doc), &m); err != nil {
@@ -206,10 +202,7 @@ func TestThePodsTellAnAddressOfEitherFamily(t *testing.T) {
 }
 
 func TestSystemdTriesForEver(t *testing.T) {
-	unit, err := os.ReadFile("../../deploy/systemd/meshgw.service")
-	if err != nil {
-		t.Fatal(err)
-	}
+	unit := repo.Read(t, "deploy/systemd/meshgw.service")
 	head, service, _ := strings.Cut(string(unit), "[Service]")
 	if !strings.Contains(head, "\nStartLimitIntervalSec=0\n") || !regexp.MustCompile(`(?m)^Restart=(always|on-failure)$`).MatchString(service) {
 		t.Errorf("it gives up:\n%s", unit)

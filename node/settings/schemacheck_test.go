@@ -2,19 +2,19 @@ package settings
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"go.yaml.in/yaml/v4"
 
 	"github.com/meshgw/meshgw/test/docpage"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // schemaValidator returns a function that validates a YAML file against the published schema, as an editor does.
 func schemaValidator(t *testing.T) func(text string) error {
 	t.Helper()
-	schema, err := jsonschema.NewCompiler().Compile(schemaFile)
+	schema, err := jsonschema.NewCompiler().Compile(repo.Path(t, schemaFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +36,7 @@ func nodeAccepts(text string) bool {
 
 func TestTheSchemaAcceptsTheSettingsFilesOfTheRepository(t *testing.T) {
 	validate := schemaValidator(t)
-	for _, path := range []string{"testdata/full.yaml", "../../deploy/systemd/meshgw.yaml", "../../deploy/packages/meshgw.yaml"} {
+	for _, path := range repo.Glob(t, "node/settings/testdata/full.yaml", "deploy/systemd/meshgw.yaml", "deploy/packages/meshgw.yaml") {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
@@ -49,10 +49,8 @@ func TestTheSchemaAcceptsTheSettingsFilesOfTheRepository(t *testing.T) {
 
 func TestTheSchemaAcceptsTheSettingsFilesOfTheDocs(t *testing.T) {
 	validate := schemaValidator(t)
-	guides, _ := filepath.Glob("../../docs/*.md")
-	references, _ := filepath.Glob("../../docs/reference/*.md")
 	examples := 0
-	for _, path := range append(guides, references...) {
+	for _, path := range repo.Glob(t, "docs/*.md", "docs/reference/*.md") {
 		page, err := docpage.Read(path)
 		if err != nil {
 			t.Fatal(err)

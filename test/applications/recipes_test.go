@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/routetable/routefile"
 	"github.com/meshgw/meshgw/test/docpage"
 	"github.com/meshgw/meshgw/test/proxytest"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // site is a gateway that serves a recipe.
@@ -30,7 +31,7 @@ var endpointURL = regexp.MustCompile(`http://([a-z0-9.-]+)(:[0-9]+)?`)
 // host as the first segment of the path. Each file contains its own path.
 func serve(t *testing.T, section, host string, application http.HandlerFunc, files ...string) *site {
 	t.Helper()
-	page, err := docpage.Read("../../../docs/applications.md")
+	page, err := docpage.Read(repo.Path(t, "docs/applications.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

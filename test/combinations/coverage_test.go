@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 func TestEveryKeyAndFeatureHasAnEntry(t *testing.T) {
@@ -126,12 +127,8 @@ func keysOf[T any](prefix string) (keys []string) {
 // featureNames reads the names of all features from their sources, because listFeatures in package node is not exported.
 func featureNames(t *testing.T) (names []string) {
 	t.Helper()
-	dirs, err := filepath.Glob("../../features/*")
-	if err != nil || len(dirs) == 0 {
-		t.Fatalf("found no features: %v", err)
-	}
-	declaration := regexp.MustCompile(`filter\.Feature\{\s*Name:\s*"([^"]+)"`)
-	for _, dir := range dirs {
+	declaration := regexp.MustCompile(`\w+\.Feature\{\s*Name:\s*"([^"]+)"`)
+	for _, dir := range repo.Glob(t, "dataplane/feature/*") {
 		files, _ := filepath.Glob(filepath.Join(dir, "*.go")) // the pattern is valid
 		name := filepath.Base(dir)
 		for _, file := range files {

@@ -2,10 +2,11 @@ package combinations
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // exception is documented behaviour that breaks a rule. It is never a fault that waits to be fixed.
@@ -32,7 +33,7 @@ func (e exception) covers(f finding) bool {
 
 func TestTheManualDescribesEveryException(t *testing.T) {
 	for _, e := range exceptions() {
-		page, err := os.ReadFile(filepath.Join("../../../docs", e.page))
+		page, err := os.ReadFile(repo.Path(t, "docs", e.page))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,11 +1,12 @@
 package combinations
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // knownChange is an intended difference to the previous release.
@@ -43,10 +44,7 @@ func unexplained(d difference) []string {
 }
 
 func TestTheUpgradeGuideDescribesEveryKnownChange(t *testing.T) {
-	guide, err := os.ReadFile("../../../docs/upgrade.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	guide := repo.Read(t, "docs/upgrade.md")
 	newest := strings.Split(string(guide), "\n## To ")[1]
 	for _, change := range knownChanges() {
 		if !strings.Contains(newest, change.sentence) {

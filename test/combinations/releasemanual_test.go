@@ -61,6 +61,9 @@ func routeFilesOf(t *testing.T, docs string) (all []routeFile) {
 	if err != nil {
 		t.Fatalf("-previous-docs: %v", err)
 	}
+	if len(all) == 0 {
+		t.Fatalf("-previous-docs: %s has no route files", docs)
+	}
 	changes, err := os.ReadFile(changesFile)
 	if err != nil {
 		t.Fatal(err)

@@ -11,11 +11,11 @@ import (
 	"strings"
 )
 
-//go:generate go test -p 1 . ../../../cmd/meshgw ../../../dataplane ../../../node ../../../node/config ../../../routetable -run "Reference|SettingsPage|SchemaAgreesWithSpec" -update
+//go:generate go test -p 1 . ../../cmd/meshgw ../../dataplane ../../node ../../node/settings ../../routetable -run "Reference|SettingsPage|SchemaAgreesWithSpec" -update
 
 // The OpenAPI description and the definition of the kind Policy are made from the schema, so they are written afterwards.
-//go:generate go test ../../openapi -update
-//go:generate go test ../../../cmd/meshgw-kubernetes/internal/policy -run TheDefinitionIsThatOfTheRouteFile -update
+//go:generate go test ../../node/admin/openapi -update
+//go:generate go test ../../cmd/meshgw-kubernetes/internal/policy -run TheDefinitionIsThatOfTheRouteFile -update
 
 // Check returns an error if the named part of the page at path differs from content. If
 // update is set, it writes content there instead. The part lies between two HTML comments

@@ -11,15 +11,14 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/test/docpage"
+	"github.com/meshgw/meshgw/test/repo"
 )
-
-const root = "../../.."
 
 // projectFiles returns the project's files that have one of the extensions.
 func projectFiles(t *testing.T, extensions ...string) []string {
 	t.Helper()
 	var paths []string
-	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+	err := filepath.WalkDir(repo.Path(t), func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -129,7 +128,7 @@ func TestEveryPageThatCodeRefersToExists(t *testing.T) {
 			continue
 		}
 		for _, page := range mention.FindAllStringSubmatch(string(text), -1) {
-			if err := resolve(filepath.Join(root, page[1]), page[2]); err != nil {
+			if err := resolve(filepath.Join(repo.Path(t), page[1]), page[2]); err != nil {
 				t.Errorf("%s: %v", path, err)
 			}
 		}
@@ -157,7 +156,7 @@ func TestEveryGoFileThatAPageOrACommentNamesExists(t *testing.T) {
 			for _, match := range mention.FindAllStringSubmatch(line, -1) {
 				name, below := match[1], filepath.Dir(path)
 				if strings.Contains(name, "/") {
-					below = root
+					below = repo.Path(t)
 				}
 				isNamed := func(source string) bool {
 					return strings.HasPrefix(source, below+"/") && strings.HasSuffix(source, "/"+name)

@@ -11,7 +11,6 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -23,19 +22,20 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/test/docpage"
 	"github.com/meshgw/meshgw/test/proxytest"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 var update = flag.Bool("update", false, "rewrite the parts of the docs that are made from the code")
 
-const logReference = root + "/docs/reference/logs.md"
+const logReference = "docs/reference/logs.md"
 
 // productSources returns the Go files of the programs, without tests and development tools.
 func productSources(t *testing.T) []string {
 	t.Helper()
 	return slices.DeleteFunc(projectFiles(t, ".go"), func(path string) bool {
-		path = filepath.ToSlash(path)
+		path = repo.Rel(path)
 		return strings.HasSuffix(path, "_test.go") ||
-			strings.HasPrefix(path, root+"/internal/testing/") || strings.HasPrefix(path, root+"/scripts/")
+			strings.HasPrefix(path, "test/") || strings.HasPrefix(path, "scripts/")
 	})
 }
 
@@ -91,7 +91,7 @@ func TestTheReferenceHasTheOneTypeOfEachLogField(t *testing.T) {
 	for _, kind := range slices.Sorted(maps.Keys(names)) {
 		fmt.Fprintf(&b, "| %s | %s |\n", kind, strings.Join(names[kind], ", "))
 	}
-	if err := docpage.Check(logReference, "log fields", b.String(), *update); err != nil {
+	if err := docpage.Check(repo.Path(t, logReference), "log fields", b.String(), *update); err != nil {
 		t.Error(err)
 	}
 }

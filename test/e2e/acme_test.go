@@ -28,6 +28,7 @@ import (
 	"github.com/meshgw/meshgw/node/certificates/issuance"
 	"github.com/meshgw/meshgw/test/nodetest"
 	"github.com/meshgw/meshgw/test/pki"
+	"github.com/meshgw/meshgw/test/repo"
 	"github.com/meshgw/meshgw/test/rig"
 )
 
@@ -62,7 +63,7 @@ func (w *world) startAuthorityWith(more map[string]any, nodes int, lifetime time
 func (w *world) startAuthorityAsking(resolver string, more map[string]any, nodes int, lifetime time.Duration, env ...string) *acmeAuthority {
 	w.t.Helper()
 	program := filepath.Join(bin, "pebble")
-	build := exec.Command("go", "build", "-modfile=../../../tools.mod", "-o", program, "github.com/letsencrypt/pebble/v2/cmd/pebble")
+	build := exec.Command("go", "build", "-modfile="+repo.Path(w.t, "tools.mod"), "-o", program, "github.com/letsencrypt/pebble/v2/cmd/pebble")
 	if out, err := build.CombinedOutput(); err != nil {
 		w.t.Fatalf("build pebble: %v\n%s", err, out)
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // typed runs a line as it is printed, in a shell whose commands ask p.
@@ -34,10 +36,7 @@ func (p *process) works(line string) {
 // commandsOfTheDoctor reads those that its findings can have; see the test of that package.
 func commandsOfTheDoctor(t *testing.T, arguments map[string]string) (all []string) {
 	t.Helper()
-	source, err := os.ReadFile("../../../doctor/commands.go")
-	if err != nil {
-		t.Fatal(err)
-	}
+	source := repo.Read(t, "node/doctor/commands.go")
 	for _, m := range regexp.MustCompile(`"((?:meshgw|ip|ss|date) [^"]*)"`).FindAllStringSubmatch(string(source), -1) {
 		line := m[1]
 		if line == "meshgw remove " {

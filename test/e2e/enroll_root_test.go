@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/meshgw/meshgw/test/repo"
 	"github.com/meshgw/meshgw/test/rig"
 )
 
@@ -43,10 +44,7 @@ func newPackagedMachine(w *world, network *rig.LAN, name string) *packagedMachin
 		w.t.Fatal(err)
 	}
 	m := &packagedMachine{host: host{process: &process{w: w, name: name}, Host: at}, root: filepath.Join(w.dir, name)}
-	settings, err := os.ReadFile("../../../deploy/packages/meshgw.yaml")
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	settings := repo.Read(w.t, "deploy/packages/meshgw.yaml")
 	for path, content := range map[string]string{
 		"etc/meshgw/meshgw.yaml": strings.NewReplacer(" /var/", " "+m.root+"/var/", " /etc/", " "+m.root+"/etc/").Replace(string(settings)),
 		"bin/systemctl":          standInSystemctl,
@@ -92,7 +90,7 @@ func (m *packagedMachine) follow(commands, output string) string {
 // blocksOf returns the code blocks of one section of the deployment guide.
 func blocksOf(t *testing.T, heading string, want int) (blocks []string) {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/deploy.md")
+	page, err := os.ReadFile(repo.Path(t, "docs/deploy.md"))
 	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	for _, match := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(section, -1) {

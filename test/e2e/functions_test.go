@@ -7,13 +7,13 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/meshgw/meshgw/test/repo"
 	"github.com/meshgw/meshgw/test/rig"
 )
 
@@ -147,10 +147,7 @@ func crowd(n, times int, path string, nodes ...*process) (failures []string, las
 // The route file is that of docs/scale-to-zero.md.
 func TestFunctionsStartQueueAndAreGathered(t *testing.T) {
 	w, f := newWorld(t), newFunction(t)
-	page, err := os.ReadFile("../../../docs/scale-to-zero.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := repo.Read(t, "docs/scale-to-zero.md")
 	_, routes, _ := strings.Cut(string(page), "```yaml\n")
 	routes, _, _ = strings.Cut(routes, "```")
 	routes = strings.NewReplacer("http://thumbs:8080", "http://"+f.addr, "http://scaler", f.scheduler, "idle: 10m", "idle: 3s", "concurrency: 100", "concurrency: 10").Replace(routes)

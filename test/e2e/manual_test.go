@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/test/docpage"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 func readPage(t *testing.T, name string) docpage.Page {
 	t.Helper()
-	page, err := docpage.Read("../../../docs/" + name)
+	page, err := docpage.Read(repo.Path(t, "docs", name))
 	if err != nil {
 		t.Fatal(err)
 	}

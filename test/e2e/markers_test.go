@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/meshgw/meshgw/test/nodetest"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // Each secret in this test is a distinct marker. The role write may read the CONFIG markers, which are in the route
@@ -179,8 +179,7 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 // adminRoutes returns the patterns of the rows in the source code of package admin, and that of unknown paths.
 func adminRoutes(t *testing.T) []string {
 	t.Helper()
-	paths, _ := filepath.Glob("../../../admin/*.go")
-	paths = append(paths, "../../../node/internal/tenants/calls.go")
+	paths := repo.Glob(t, "node/admin/*.go", "node/tenants/calls.go")
 	var source string
 	for _, path := range slices.DeleteFunc(paths, func(p string) bool { return strings.HasSuffix(p, "_test.go") }) {
 		text, err := os.ReadFile(path)

@@ -18,7 +18,7 @@ import (
 // These tests put each node into a network namespace of its own. They need root, iproute2
 // and nftables:
 //
-//	go test -tags root -run Namespace ./internal/testing/e2e
+//	go test -tags root -run Namespace ./test/e2e
 
 // A host is a node in its own network namespace.
 type host struct {

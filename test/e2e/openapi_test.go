@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/test/nodetest"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // The generator and its version are pinned in the go.mod of the client. The first run downloads them.
@@ -18,7 +19,7 @@ func TestAClientGeneratedFromOpenAPIReadsTheStatusAndAppliesARoute(t *testing.T)
 	w := newWorld(t)
 	a := w.start("a")
 	admin, dir := "http://"+a.listen.Admin, t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("../../openapi/testdata/client")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(repo.Path(t, "node/admin/openapi/testdata/client"))); err != nil {
 		t.Fatal(err)
 	}
 	response, err := http.Get(admin + "/v1/openapi.json")

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // prometheusServer is a real one (Debian has it) that scrapes nodes by the rules
@@ -38,10 +40,7 @@ func startPrometheus(t *testing.T, nodes ...*process) *prometheusServer {
 func startPrometheusWithJobs(t *testing.T, jobs map[string][]string) *prometheusServer {
 	t.Helper()
 	dir := t.TempDir()
-	rules, err := os.ReadFile("../../../deploy/prometheus/meshgw.rules.yml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	rules := repo.Read(t, "deploy/prometheus/meshgw.rules.yml")
 	at := regexp.MustCompile(`(?m)^ +for: .*$`).ReplaceAll(rules, nil)
 	config := "global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [rules.yml]\nscrape_configs:\n"
 	var scrapes strings.Builder
@@ -124,10 +123,7 @@ func (p *prometheusServer) fires(names ...string) {
 // dashboard returns every query of the dashboard, with its variables filled in.
 func dashboard(t *testing.T, job string) (queries []string) {
 	t.Helper()
-	data, err := os.ReadFile("../../../deploy/grafana/meshgw.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := repo.Read(t, "deploy/grafana/meshgw.json")
 	var board struct {
 		Panels []struct {
 			Targets []struct{ Expr string }
@@ -153,7 +149,7 @@ func dashboard(t *testing.T, job string) (queries []string) {
 
 func TestPrometheusAlertsAndDashboardAreOfARealMesh(t *testing.T) {
 	t.Parallel()
-	tests := []string{"../../../deploy/prometheus/meshgw.rules.test.yml", "../../../deploy/prometheus/meshgw-events.rules.test.yml"}
+	tests := []string{repo.Path(t, "deploy/prometheus/meshgw.rules.test.yml"), repo.Path(t, "deploy/prometheus/meshgw-events.rules.test.yml")}
 	if out, err := exec.Command("promtool", append([]string{"test", "rules"}, tests...)...).CombinedOutput(); err != nil {
 		t.Fatalf("promtool: %v\n%s", err, out)
 	}

@@ -3,17 +3,15 @@ package e2e
 import (
 	"io"
 	"net/http"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 func TestTheReferenceNamesEveryMetricOfANode(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/metrics.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := repo.Read(t, "docs/reference/metrics.md")
 	w := newWorld(t)
 	one := upstream(t, "one")
 	a := w.start("a", "--routes", w.routeFile("routes.yaml", "/orders", one.URL))

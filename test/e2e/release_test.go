@@ -6,13 +6,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // The data directory is one that a node of the last release left behind.
 func TestTheDataDirectoryOfTheLastReleaseOpensWhole(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	if err := os.CopyFS(filepath.Join(w.dir, "a"), os.DirFS("../../../node/testdata/release/data")); err != nil {
+	if err := os.CopyFS(filepath.Join(w.dir, "a"), os.DirFS(repo.Path(t, "node/testdata/release/data"))); err != nil {
 		t.Fatal(err)
 	}
 	a := w.start("a")

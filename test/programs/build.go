@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // Meshgw is the import path of the gateway.
@@ -33,7 +35,7 @@ func Build(tb testing.TB, program string) string {
 // Compile writes programs to dir. They are built without cgo, as in a release, unless race asks
 // for the race detector. A test that runs one of the programs must also call [DependOn].
 func Compile(dir string, race bool, programs ...string) error {
-	root, err := moduleRoot()
+	root, err := repo.Root()
 	if err != nil {
 		return err
 	}
@@ -70,7 +72,7 @@ func visitSources(program string) error {
 {{$.Dir}}
 {{range $.EmbedFiles}}{{$.Dir}}/{{.}}
 {{end}}{{end}}{{end}}`
-	root, err := moduleRoot()
+	root, err := repo.Root()
 	if err != nil {
 		return err
 	}
@@ -88,13 +90,4 @@ func visitSources(program string) error {
 		_ = f.Close()
 	}
 	return nil
-}
-
-// moduleRoot returns the directory of the gateway's module, also for a test of the module in scripts.
-func moduleRoot() (string, error) {
-	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/meshgw/meshgw").Output()
-	if err != nil {
-		return "", fmt.Errorf("find the module: %w", err)
-	}
-	return strings.TrimSpace(string(out)), nil
 }

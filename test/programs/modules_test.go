@@ -4,27 +4,27 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // All programs are in one module, so nothing but this test keeps a Kubernetes or broker client
 // out of meshgw. If a program needs a new module, add the module to its list in testdata.
 func TestEachProgramLinksOnlyTheExpectedModules(t *testing.T) {
-	programs, err := os.ReadDir("../../../cmd")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, program := range programs {
-		t.Run(program.Name(), func(t *testing.T) {
+	for _, main := range repo.Glob(t, "cmd/*/main.go") {
+		program := filepath.Dir(main)
+		t.Run(filepath.Base(program), func(t *testing.T) {
 			t.Parallel()
-			list := "testdata/" + program.Name() + ".modules"
+			list := "testdata/" + filepath.Base(program) + ".modules"
 			text, err := os.ReadFile(list)
 			if err != nil {
 				t.Fatal(err)
 			}
-			expected, linked := strings.Fields(string(text)), linkedModules(t, "../../../cmd/"+program.Name())
+			expected, linked := strings.Fields(string(text)), linkedModules(t, program)
 			for _, module := range linked {
 				if !slices.Contains(expected, module) {
 					t.Errorf("the program links %s, which is not in %s", module, list)

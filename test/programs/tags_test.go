@@ -3,17 +3,15 @@ package programs
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 func TestEveryCloneCreatesTheSameReleaseTags(t *testing.T) {
 	t.Parallel()
-	script, err := filepath.Abs("../../../scripts/release/tag-releases.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
+	script := repo.Path(t, "scripts/release/tag-releases.sh")
 	dir := t.TempDir()
 	shell := func(commands string) (string, error) {
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", commands, "sh", script)

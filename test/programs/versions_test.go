@@ -1,22 +1,19 @@
 package programs
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/meshgw/meshgw/internal/version"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // versionsIn returns what the first group of pattern matches in a file of the repository.
 func versionsIn(t *testing.T, file, pattern string) (versions []string) {
 	t.Helper()
-	text, err := os.ReadFile("../../../" + file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := repo.Read(t, file)
 	for _, match := range regexp.MustCompile("(?m)"+pattern).FindAllStringSubmatch(string(text), -1) {
 		versions = append(versions, match[1])
 	}

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -19,13 +20,16 @@ import (
 // source paths from a test binary. This happens before a test can change it.
 var root, errRoot = findRoot()
 
+var mainModule = regexp.MustCompile(`(?m)^module github\.com/meshgw/meshgw\s*$`)
+
 func findRoot() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
 	for {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+		// The modules below scripts have their own go.mod.
+		if text, err := os.ReadFile(filepath.Join(dir, "go.mod")); err == nil && mainModule.Match(text) {
 			return dir, nil
 		}
 		parent := filepath.Dir(dir)

@@ -20,6 +20,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"github.com/meshgw/meshgw/test/nodetest"
+	"github.com/meshgw/meshgw/test/repo"
 	"github.com/meshgw/meshgw/test/rig"
 )
 
@@ -58,7 +59,7 @@ func TestTheOfficialMCPClientPassesTheRecipe(t *testing.T) {
 // recipe returns a route file from the page of recipes.
 func recipe(t *testing.T, name string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/recipes.md")
+	page, err := os.ReadFile(repo.Path(t, "docs/recipes.md"))
 	check(t, err)
 	_, rest, found := strings.Cut(string(page), "# "+name+"\n")
 	if !found {

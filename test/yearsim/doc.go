@@ -5,6 +5,6 @@
 // users with a daily limit. One node is also replaced by a node with a new name. Each month has a flood of
 // users. At the end, memory, exchanges and CPU time must be the same as on the second day.
 //
-//	go test ./internal/testing/yearsim                             forty days with few users
-//	MESHGW_FULL=1 go test -timeout 2h ./internal/testing/yearsim   a year with 100,000 users a day
+//	go test ./test/yearsim                             forty days with few users
+//	MESHGW_FULL=1 go test -timeout 2h ./test/yearsim   a year with 100,000 users a day
 package yearsim

@@ -32,7 +32,7 @@ import (
 )
 
 // A site is a mesh with a provider that logs everybody in at once. The browser uses the node "a". The tests of
-// internal/testing/e2e use real providers and browsers.
+// test/e2e use real providers and browsers.
 type site struct {
 	*proxytest.Gateway
 	t       testing.TB

@@ -19,5 +19,5 @@
 // the start URL only after step 4, and its response releases the requests.
 //
 // The key on_demand belongs to an upstream rather than a route, so its configuration is in routetable.
-// Requests wait for the start between two attempts, in dataplane/forward.
+// Requests wait for the start between two attempts, in dataplane/step/forward.
 package ondemand

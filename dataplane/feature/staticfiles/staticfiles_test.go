@@ -131,7 +131,7 @@ func TestPrecompressedCopiesHaveTheirOwnETags(t *testing.T) {
 	}
 }
 
-// The tests of internal/testing/e2e compare more of these requests with nginx.
+// The tests of test/e2e compare more of these requests with nginx.
 func TestConditionsAndRangesOfSmallAndLargeFiles(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{100, 200_000, 16<<20 + 10} {

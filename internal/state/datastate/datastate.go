@@ -1,6 +1,6 @@
 // Package datastate names the data states of a node, which say how far its copy of the mesh's data can be trusted.
 //
-// Package node/internal/startup computes the state. It is never stored, and never sent to other nodes.
+// Package node/startup computes the state. It is never stored, and never sent to other nodes.
 package datastate
 
 // State is a data state. A higher state allows everything that a lower state allows.

@@ -21,7 +21,9 @@ type schema struct {
 
 func TestCodecsAgreeWithTheProtoFiles(t *testing.T) {
 	names, err := filepath.Glob("*.proto")
-	must(t, err)
+	if err != nil || len(names) == 0 {
+		t.Fatalf("found no .proto files: %v", err)
+	}
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "enrollment.proto" }) // it describes JSON
 	compiler := protocompile.Compiler{Resolver: &protocompile.SourceResolver{}}
 	files, err := compiler.Compile(t.Context(), names...)

@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/routetable/endpointset"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // filled returns a struct in which every field is set, so that a field that is added to the struct
@@ -186,7 +187,7 @@ func (s *schema) releasedStates(t *testing.T) {
 		"data/bans.snapshot": "Bans", "data/limits.snapshot": "Map",
 		"messages/bans": "Bans", "messages/health": "Map", "messages/nodes": "Map", "messages/routes": "Routes",
 	} {
-		data, err := os.ReadFile("../../../node/testdata/release/" + file)
+		data, err := os.ReadFile(repo.Path(t, "node/testdata/release", file))
 		must(t, err)
 		m := s.decode(t, name, data)
 		if strings.HasSuffix(file, "nodes") {

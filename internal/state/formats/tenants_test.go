@@ -2,17 +2,15 @@ package formats_test
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/meshgw/meshgw/internal/state/crdt"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // storedTenants decodes the samples of package tenants, whose own tests check that its codec reads them.
 func (s *schema) storedTenants(t *testing.T) {
-	paths, err := filepath.Glob("../../../node/internal/tenants/testdata/*/*.snapshot")
-	must(t, err)
-	for _, path := range paths {
+	for _, path := range repo.Glob(t, "node/tenants/testdata/*/*.snapshot") {
 		data, err := os.ReadFile(path)
 		must(t, err)
 		s.decode(t, "Map", data)

@@ -18,6 +18,7 @@ import (
 	"github.com/meshgw/meshgw/node"
 	"github.com/meshgw/meshgw/node/admin"
 	"github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/test/repo"
 	"github.com/meshgw/meshgw/test/rig"
 )
 
@@ -111,7 +112,7 @@ func TestEveryCallHasRolesAndARelease(t *testing.T) {
 
 func TestTheClientHasTheCurrentListOfReleases(t *testing.T) {
 	t.Parallel()
-	const file = "../../api/releases.txt"
+	file := repo.Path(t, "api/releases.txt")
 	var lines []string
 	for _, c := range readTable(t) {
 		_, path, _ := strings.Cut(c.Pattern, " ")
@@ -125,12 +126,12 @@ func TestTheClientHasTheCurrentListOfReleases(t *testing.T) {
 		}
 	}
 	slices.Sort(lines)
-	want := "# Generated from the table of admin calls by: go test ./internal/openapi -update\n" + strings.Join(slices.Compact(lines), "")
+	want := "# Generated from the table of admin calls by: go test ./node/admin/openapi -update\n" + strings.Join(slices.Compact(lines), "")
 	if got, _ := os.ReadFile(file); string(got) == want {
 		return
 	}
 	if !*update {
-		t.Fatal("api/releases.txt is outdated. Run: go test ./internal/openapi -update")
+		t.Fatal("api/releases.txt is outdated. Run: go test ./node/admin/openapi -update")
 	}
 	if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 		t.Fatal(err)

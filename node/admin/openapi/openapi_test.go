@@ -119,7 +119,7 @@ func TestTheReferenceHasTheCurrentOpenAPIDescription(t *testing.T) {
 		return
 	}
 	if !*update {
-		t.Fatal("the OpenAPI description is outdated. Run: go test ./internal/openapi -update")
+		t.Fatal("the OpenAPI description is outdated. Run: go test ./node/admin/openapi -update")
 	}
 	if err := os.WriteFile("openapi.json", want.Bytes(), 0o644); err != nil {
 		t.Fatal(err)

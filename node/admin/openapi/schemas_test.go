@@ -4,7 +4,6 @@ import (
 	"encoding"
 	"encoding/json"
 	"maps"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/test/docpage"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // object is a JSON object in the description.
@@ -37,14 +37,8 @@ type schemas struct {
 
 func newSchemas(t *testing.T) *schemas {
 	t.Helper()
-	files := []string{"../admincalls/call.go"}
-	for _, pattern := range []string{"../../api/*.go", "../features/*/*.go"} {
-		found, err := filepath.Glob(pattern)
-		if err != nil {
-			t.Fatal(err)
-		}
-		files = append(files, slices.DeleteFunc(found, func(name string) bool { return strings.HasSuffix(name, "_test.go") })...)
-	}
+	files := repo.Glob(t, "internal/admincalls/call.go", "api/*.go", "dataplane/feature/*/*.go")
+	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
 	slices.Reverse(files) // if two types have the same name, the comments of package api win
 	comments, err := docpage.Comments(files...)
 	if err != nil {

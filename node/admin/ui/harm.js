@@ -1,4 +1,4 @@
-// When errors are shown in red. The thresholds are those of the doctor, in internal/trend.
+// When errors are shown in red. The thresholds are those of the doctor, in internal/telemetry/trend.
 
 const minShare = 0.05;
 const minErrors = 5;

@@ -5,7 +5,7 @@
 //
 // Table (table.go) turns the results of probes into a State for each node, and says which probes are due. It uses no
 // clock and no socket. Monitor (monitor.go) sends these probes. The links between regions have a monitor of their own, in
-// dataplane/internal/reach.
+// dataplane/upstream/linkmonitor.
 package reach
 
 import (

@@ -106,6 +106,9 @@ func (l *lab) define(ctx context.Context, folder string) error {
 	if err != nil {
 		return err
 	}
+	if len(files) == 0 {
+		return fmt.Errorf("%s has no resource definitions", folder)
+	}
 	c, err := clientset.NewForConfig(l.config)
 	if err != nil {
 		return err

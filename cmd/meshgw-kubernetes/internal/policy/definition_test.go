@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 var update = flag.Bool("update", false, "write the definition anew")
@@ -27,17 +29,18 @@ metadata:
     helm.sh/resource-policy: keep
 `
 	kept := strings.Replace(string(text), "\nmetadata:\n", keep, 1)
-	for path, want := range map[string]string{
-		"../../../../deploy/kubernetes/policy.yaml":            about + string(text),
-		"../../../../deploy/helm/meshgw/templates/policy.yaml": "{{- if include \"meshgw.hasPolicyDefinition\" . }}\n" + about + kept + "{{- end }}\n",
+	for name, want := range map[string]string{
+		"deploy/kubernetes/policy.yaml":            about + string(text),
+		"deploy/helm/meshgw/templates/policy.yaml": "{{- if include \"meshgw.hasPolicyDefinition\" . }}\n" + about + kept + "{{- end }}\n",
 	} {
+		path := repo.Path(t, name)
 		if *update {
 			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, []byte(want)) {
-			t.Errorf("%s is outdated (%v): go test ./internal/policy -update", path, err)
+			t.Errorf("%s is outdated (%v): go generate ./...", name, err)
 		}
 	}
 }
