@@ -1,14 +1,21 @@
 // Package routetable holds the objects of a route file, their validation, and the compiled table that requests are
-// matched against. The prefix of a file says which part it belongs to:
+// matched against. The prefix of a file is its subject:
 //
-//   - spec: the objects as users write them and nodes store them. Start with spec.go. The keys are in files
-//     named after their subjects, such as spec_route.go, spec_upstream.go and spec_listener.go.
-//   - validate: the checks of objects, and the problems that they report.
-//   - warn: the checks that only find valid settings which probably don't do what the user means.
-//   - compile: turning valid objects into a Table.
-//   - table: what a Table answers, such as the rule of a request or the hosts of a listener.
-//   - rule: what a Rule, the compiled form of a route, does with a request.
+//   - object: what all objects share, and how nodes store them. Start with object.go.
+//   - secrets: the values that must not be shown or stored in the clear.
+//   - validate: how objects are checked, and the problems and warnings that they get.
+//   - table: the compiled Table.
+//   - route: a route and its actions.
+//   - match: finding the route of a request.
+//   - rewrite: changes to paths, headers and cookies.
 //   - template: texts with placeholders.
+//   - auth: credentials and access lists.
+//   - upstream, limit, tenant and listener: the objects of these kinds.
+//   - tcp: TCP routes.
+//   - trial: canary rollouts.
+//
+// Within a subject, limit.go has the types as users write them, limit_validate.go has their checks, and
+// limit_compile.go has their compiled form. A file that would exceed 600 lines is split by topic.
 //
 // It is pure: it reads no file, clock or network. Of its subpackages, match finds the route of a
 // request, check has rules that many fields share, and canonical normalizes hosts and paths.

@@ -82,3 +82,116 @@ func (t *Table) Version() uint64 { return t.stamp.Version }
 // Digest returns the SHA-256 of all objects in canonical form, in lower-case hex. Tables
 // with the same content have the same digest on all nodes.
 func (t *Table) Digest() string { return t.digest }
+
+// A program must not decide who may use the routes of others. So the tenants of a program and the CAs
+// of its listeners count only for the program's own routes, and for routes that name them.
+
+func (os *Objects) programOf(o Object) string {
+	if os.ProgramOf == nil {
+		return ""
+	}
+	return os.ProgramOf(o.ID())
+}
+
+// Program returns the name of the program that owns the route, or the empty string.
+func (r *CompiledRoute) Program() string { return r.program }
+
+// TrustsListener reports whether the client certificates that a listener has verified count for a route.
+func (t *Table) TrustsListener(r *CompiledRoute, listener string) bool {
+	program := t.clientCerts[listener].program
+	return program == "" || program == r.program || slices.Contains(r.Spec.Listeners, listener)
+}
+
+// RouteTenants finds the tenants that one route recognizes. Its methods return nil if there is no such tenant.
+type RouteTenants struct {
+	table *Table
+	index *tenantIndex
+	rule  *CompiledRoute
+}
+
+// TenantsOf returns the tenants that a route recognizes. If r is nil, these are the tenants that no program owns.
+func (t *Table) TenantsOf(r *CompiledRoute) RouteTenants { return RouteTenants{t, &t.tenantBy, r} }
+
+// ByHeader returns the tenant that the headers name. header looks up a header by its name in lower
+// case, and must return only values that can be trusted.
+func (rt RouteTenants) ByHeader(header func(name string) ([]byte, bool)) *CompiledTenant {
+	for _, name := range rt.index.header {
+		if value, ok := header(name); ok {
+			if tenant := rt.ifRecognized(rt.index.headers[name][string(value)]); tenant != nil {
+				return tenant
+			}
+		}
+	}
+	return nil
+}
+
+// ByName returns the tenant with this name.
+func (rt RouteTenants) ByName(name string) *CompiledTenant {
+	return rt.ifRecognized(rt.table.Tenant(name))
+}
+
+// ByAPIKey returns the tenant with the API key of this SHA-256.
+func (rt RouteTenants) ByAPIKey(sum [32]byte) *CompiledTenant {
+	return rt.ifRecognized(rt.index.keys[sum])
+}
+
+// ByClaim returns the tenant with this claim of a verified token.
+func (rt RouteTenants) ByClaim(name, value string) *CompiledTenant {
+	return rt.ifRecognized(rt.index.claims[name][value])
+}
+
+// BySAN returns the tenant with this subject alternative name of a verified client certificate.
+func (rt RouteTenants) BySAN(san string) *CompiledTenant { return rt.ifRecognized(rt.index.sans[san]) }
+
+func (rt RouteTenants) ifRecognized(t *CompiledTenant) *CompiledTenant {
+	if t == nil ||
+		t.program == "" ||
+		(rt.rule != nil && (rt.rule.program == t.program || slices.Contains(rt.rule.Tenants, t.Name))) {
+		return t
+	}
+	return nil
+}
+
+// Explanation says which route a request matches, why, and which routes nearly match.
+type Explanation struct {
+	Route  string   `json:"route,omitempty"` // empty = no route matches
+	Stamp  string   `json:"stamp,omitempty"`
+	Broken string   `json:"broken,omitempty"` // reason if the route can only answer 503
+	Match  int      `json:"match"`            // index in the route's match list
+	Prefix int      `json:"prefix"`           // as in Hit
+	Why    []string `json:"why,omitempty"`    // the conditions that hold
+	Near   []Near   `json:"near,omitempty"`   // other matches, the most similar first
+}
+
+// Near is a match that did not get the request.
+type Near struct {
+	Route  string   `json:"route"`
+	Match  int      `json:"match"`
+	Failed []string `json:"failed,omitempty"` // conditions that do not hold
+	Lost   string   `json:"lost,omitempty"`   // if all conditions hold: why the other match takes precedence
+}
+
+const maxNear = 5
+
+// Explain returns the result of Match with reasons. It compares the request with every
+// match in the table, so it is too slow for the request path.
+func Explain(t *Table, r *Request) Explanation {
+	all := match.Explain(conditionsOf(t.rules), r.forMatch(), older)
+	e := Explanation{Prefix: -1}
+	if len(all) > 0 && len(all[0].Failed) == 0 {
+		best := all[0]
+		all = all[1:]
+		e.Route = best.Of.Name
+		e.Broken = best.Of.Broken
+		e.Match = best.Order
+		e.Why = best.Passed
+		e.Prefix = best.Prefix()
+		if best.Of.Stamp != (crdt.Stamp{}) {
+			e.Stamp = best.Of.Stamp.String()
+		}
+	}
+	for _, other := range all[:min(maxNear, len(all))] {
+		e.Near = append(e.Near, Near{Route: other.Of.Name, Match: other.Order, Failed: other.Failed, Lost: other.Lost})
+	}
+	return e
+}

@@ -1,10 +1,13 @@
 package routetable
 
 import (
+	"bytes"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/meshgw/meshgw/routetable/canonical"
 	"github.com/meshgw/meshgw/routetable/check"
 )
 
@@ -171,4 +174,222 @@ func readVariable(name string, allowed []string) (Part, bool) {
 		return Part{Claim, claim}, slices.Contains(allowed, claimPlaceholder+"NAME") && isClaimName(claim)
 	}
 	return Part{Variable: Variable(max(0, slices.Index(variables(), name)))}, slices.Contains(allowed, name)
+}
+
+// pathTemplate is a path in which $1 to $9 stand for the groups of the pattern that a rule matches by.
+type pathTemplate struct {
+	texts  []string // before, between and after the groups
+	groups []int
+}
+
+func parsePathTemplate(text string) *pathTemplate {
+	if path, err := canonical.AppendNormalized(nil, []byte(text)); err == nil {
+		text = string(path)
+	}
+	return splitAtGroups(text)
+}
+
+// splitAtGroups splits a text at $1 to $9.
+func splitAtGroups(text string) *pathTemplate {
+	t := &pathTemplate{}
+	start := 0
+	for i := 0; i+1 < len(text); i++ {
+		if text[i] == '$' && '1' <= text[i+1] && text[i+1] <= '9' {
+			t.texts = append(t.texts, text[start:i])
+			t.groups = append(t.groups, int(text[i+1]-'0'))
+			start = i + 2
+		}
+	}
+	t.texts = append(t.texts, text[start:])
+	return t
+}
+
+// groupsOf returns the groups of the rule's path_regex in a path, or nil if the pattern does not match. The pattern sees
+// the canonical path, but the groups keep the escaped delimiters of path.
+func (r *CompiledRoute) groupsOf(path []byte) [][]byte {
+	var memory [256]byte
+	matched, err := canonical.AppendPath(memory[:0], path)
+	if err != nil {
+		return nil
+	}
+	found := r.conditions.Matches[0].Groups(matched) // the other matches have the same pattern
+	if found == nil {
+		return nil
+	}
+	normalized, _ := canonical.AppendNormalized(nil, path) // it accepts every path that has a canonical form
+	groups := make([][]byte, len(found)/2)
+	for i := range groups {
+		if from, to := found[2*i], found[2*i+1]; from >= 0 {
+			start := canonical.NormalizedOffset(normalized, from)
+			end := canonical.NormalizedOffset(normalized, to)
+			groups[i] = normalized[start:end]
+		}
+	}
+	return groups
+}
+
+// appendFromTemplate appends the path that the template of r makes of path.
+func (r *CompiledRoute) appendFromTemplate(dst, path []byte) []byte {
+	groups := r.groupsOf(path)
+	if groups == nil {
+		return append(dst, path...)
+	}
+	start := len(dst)
+	for i, text := range r.template.texts {
+		dst = append(dst, text...)
+		if i < len(r.template.groups) {
+			dst = append(dst, groups[r.template.groups[i]]...)
+		}
+	}
+	// Some servers take a path that begins with two slashes for the name of a host.
+	made := slices.CompactFunc(dst[start:], func(a, b byte) bool { return a == '/' && b == '/' })
+	return dst[:start+len(made)]
+}
+
+// fitsTemplate reports whether the path that the template makes of path is canonical. A group may begin within
+// a segment: then /img../x could become /files/../x, which leads to what the route is not for.
+func (r *CompiledRoute) fitsTemplate(path []byte) bool {
+	made := r.appendFromTemplate(nil, path)
+	same, err := canonical.AppendNormalized(nil, made)
+	return err == nil && bytes.Equal(same, made)
+}
+
+// sharedGroups returns the number of groups in the path_regex that all matches of the route have, or 0.
+func (r *Route) sharedGroups() int {
+	differs := func(m Match) bool { return m.PathRegex != r.Match[0].PathRegex }
+	if len(r.Match) == 0 || slices.ContainsFunc(r.Match, differs) {
+		return 0
+	}
+	pattern, err := regexp.Compile(r.Match[0].PathRegex)
+	if err != nil {
+		return 0 // the validator reports it
+	}
+	return pattern.NumSubexp()
+}
+
+// partTemplate is the path of a part, in which $1 to $9 refer to the groups of the route's path_regex.
+type partTemplate struct {
+	path  *pathTemplate
+	query []string // the text before the first group, then for each group its digit and the text after it; nil if there is no query
+}
+
+func parsePartTemplate(text string) partTemplate {
+	path, query, hasQuery := strings.Cut(text, "?")
+	t := partTemplate{path: parsePathTemplate(path)}
+	if hasQuery {
+		t.query = []string{""}
+		for i := 0; i < len(query); i++ {
+			if query[i] == '$' && i+1 < len(query) && '1' <= query[i+1] && query[i+1] <= '9' {
+				t.query = append(t.query, "")
+			} else {
+				t.query[len(t.query)-1] += query[i : i+1]
+			}
+		}
+	}
+	return t
+}
+
+func (t partTemplate) groups() []int {
+	all := slices.Clone(t.path.groups)
+	for _, text := range t.query[min(1, len(t.query)):] {
+		all = append(all, int(text[0]-'0'))
+	}
+	return all
+}
+
+// fill returns the target with the given groups. It returns false if a group would lead to another directory, as ".."
+// does. A group can begin within a segment, so a canonical path can have such a group.
+func (t partTemplate) fill(group func(n int) []byte) (string, bool) {
+	var target []byte
+	for i, text := range t.path.texts {
+		target = append(target, text...)
+		if i < len(t.path.groups) {
+			target = append(target, group(t.path.groups[i])...)
+		}
+	}
+	target = slices.CompactFunc(target, func(a, b byte) bool { return a == '/' && b == '/' })
+	if same, err := canonical.AppendNormalized(nil, target); err != nil || !bytes.Equal(same, target) {
+		return "", false
+	}
+	if _, err := canonical.AppendPath(nil, target); err != nil { // as for "..%3B"
+		return "", false
+	}
+	for i, text := range t.query {
+		if i == 0 {
+			target = append(append(target, '?'), text...)
+		} else {
+			target = append(appendQueryValue(target, group(int(text[0]-'0'))), text[1:]...)
+		}
+	}
+	return string(target), true
+}
+
+// appendQueryValue appends a piece of a canonical path, and escapes the characters that have a meaning in a query.
+func appendQueryValue(dst, value []byte) []byte {
+	const hex = "0123456789ABCDEF"
+	for _, c := range value {
+		if strings.IndexByte("&;=+", c) >= 0 {
+			dst = append(dst, '%', hex[c>>4], hex[c&15])
+		} else {
+			dst = append(dst, c)
+		}
+	}
+	return dst
+}
+
+// GatherTargets returns a function that makes the targets of the rule's parts for the path of a request, with
+// $1 to $9 replaced by the groups of path_regex. That function returns false if a group would make a path that is not
+// canonical. Its result must not be modified.
+func (r *CompiledRoute) GatherTargets() func(path []byte) ([]string, bool) {
+	fixed := make([]string, len(r.Gather))
+	templates := map[int]partTemplate{}
+	has := r.Spec.sharedGroups()
+	for i, part := range r.Gather {
+		fixed[i] = part.Path
+		if t := parsePartTemplate(part.Path); len(t.groups()) > 0 && slices.Max(t.groups()) <= has {
+			templates[i] = t
+		}
+	}
+	return func(path []byte) ([]string, bool) {
+		if len(templates) == 0 {
+			return fixed, true
+		}
+		found := r.groupsOf(path)
+		targets := slices.Clone(fixed)
+		group := func(n int) []byte {
+			if found == nil {
+				return nil
+			}
+			return found[n]
+		}
+		for i, t := range templates {
+			var ok bool
+			if targets[i], ok = t.fill(group); !ok {
+				return nil, false
+			}
+		}
+		return targets, true
+	}
+}
+
+// Subdomain returns the part of a canonical host that the wildcard in the route's longest matching host pattern has
+// matched. It returns nil if no wildcard matches.
+func (r *CompiledRoute) Subdomain(host []byte) (subdomain []byte) {
+	for _, pattern := range r.conditions.Hosts {
+		suffix, isWildcard := strings.CutPrefix(pattern, "*")
+		length := len(host) - len(suffix)
+		if !isWildcard || length <= 0 || string(host[length:]) != suffix {
+			continue
+		}
+		if subdomain == nil || length < len(subdomain) {
+			subdomain = host[:length]
+		}
+	}
+	return subdomain
+}
+
+// hasOnlyWildcardHosts reports whether every request to the route has a subdomain.
+func (r *Route) hasOnlyWildcardHosts() bool {
+	isOther := func(host string) bool { return !strings.HasPrefix(host, "*.") }
+	return len(r.Hosts) > 0 && !slices.ContainsFunc(r.Hosts, isOther)
 }

@@ -1,0 +1,177 @@
+package routetable
+
+// Users read the comments of the route file's types. See object.go for how to write them.
+
+// CIDRs is a list of client networks.
+type CIDRs struct {
+	// IPv4 or IPv6 networks in CIDR notation, such as `10.0.0.0/8`, or single addresses.
+	CIDRs []string `json:"cidrs"`
+}
+
+// Auth is one method of authentication. Set exactly one key in each element of `auth`.
+type Auth struct {
+	// Accepts a JSON Web Token.
+	JWT *JWT `json:"jwt,omitempty"`
+
+	// Accepts the API key of a tenant. Write `api_key: {}` to use the default header.
+	APIKey *APIKey `json:"api_key,omitempty"`
+
+	// Accepts a user name and password (HTTP Basic authentication).
+	Basic *Basic `json:"basic,omitempty"`
+
+	// Accepts a client certificate that the listener has verified (mutual TLS). Write it as `mtls: {}`.
+	MTLS *struct{} `json:"mtls,omitempty"`
+
+	// Asks an external service whether to accept the request (forward authentication).
+	Forward *ForwardAuth `json:"forward,omitempty"`
+
+	// Logs users in at an OpenID Connect provider (single sign-on).
+	Login *Login `json:"login,omitempty"`
+
+	// Accepts a bearer token that its issuer confirms (token introspection).
+	Introspect *Introspect `json:"introspect,omitempty"`
+}
+
+// JWT accepts requests with a valid JSON Web Token in the header `Authorization: Bearer TOKEN`. The token must have
+// the claim `exp`. Set either `jwks` or `secret`.
+type JWT struct {
+	// The issuer's public keys (JWKS), as a URL, a file or `secret:NAME`.
+	JWKS string `json:"jwks,omitempty"`
+
+	// The value that the claim `iss` must have.
+	// Default: any issuer is accepted.
+	Issuer string `json:"issuer,omitempty"`
+
+	// A value that the claim `aud` must contain.
+	// Default: any audience is accepted.
+	Audience string `json:"audience,omitempty"`
+
+	// The signature algorithms that are accepted. `HS256`, `HS384` and `HS512` require `secret`, and the others
+	// require `jwks`.
+	Algorithms []string `json:"algorithms"`
+
+	// The claims that a token must have. Each claim must have at least one of the listed values.
+	// Default: every valid token is accepted.
+	Require map[string][]string `json:"require,omitempty"`
+
+	// Lets the claim `email` satisfy `require` even if the token has `email_verified: false`.
+	// Default: `false`.
+	AllowUnverifiedEmail bool `json:"allow_unverified_email,omitempty"`
+
+	// The shared secret with which the issuer signs tokens, as a file or `secret:NAME`. A secret of the mesh must have
+	// been stored with `meshgw secret put --jwt`.
+	Secret string `json:"secret,omitempty"`
+
+	// Further values that are accepted in the token's header `typ`, such as `access`. Case and the prefix
+	// `application/` do not matter.
+	// Default: only `JWT`, `at+jwt` and tokens without `typ` are accepted.
+	AdditionalTypes []string `json:"additional_types,omitempty"`
+
+	// The claim whose value is the name of a stored tenant, such as `org_id`. The issuer can then act as any
+	// stored tenant. It requires `issuer`, and `plans` on the route.
+	// Default: a token identifies no stored tenant.
+	TenantClaim string `json:"tenant_claim,omitempty"`
+
+	// Serves the route's OAuth metadata (RFC 9728), and names its URL in WWW-Authenticate. It requires `issuer`, and
+	// an `audience` that is the URL which clients call.
+	// Default: `false`.
+	ResourceMetadata bool `json:"resource_metadata,omitempty"`
+}
+
+// APIKey accepts requests with an API key that a tenant lists in `identify.api_key_sha256`. On a route with `plans`,
+// it also accepts the keys of stored tenants.
+type APIKey struct {
+	// The request header that carries the key. With `authorization`, clients can send `Bearer KEY`, and the
+	// tenant can list the hash of the key or of the whole value.
+	// Default: `x-api-key`.
+	Header string `json:"header,omitempty"`
+
+	// A query parameter that can carry the key instead of the header. The gateway removes it from the query as soon as
+	// the route has matched.
+	// Default: keys in the query are ignored.
+	Query string `json:"query,omitempty"`
+
+	// Lets the upstream get the parameter `query`, at the end of the query.
+	// Default: `false`.
+	PassQuery bool `json:"pass_query,omitempty"`
+}
+
+// Basic accepts the users of a password file (HTTP Basic authentication).
+type Basic struct {
+	// The file or `secret:NAME` with lines of `USER:HASH`, as `htpasswd -B` writes them.
+	File string `json:"file"`
+
+	// The name of the protected area in the header WWW-Authenticate.
+	// Default: `meshgw`.
+	Realm string `json:"realm,omitempty"`
+}
+
+// ForwardAuth asks an external service whether to accept each request. A response with a 2xx status accepts the
+// request.
+type ForwardAuth struct {
+	// The `http://` or `https://` URL of the auth service. It receives a GET request with the client's headers.
+	URL string `json:"url"`
+
+	// The headers to copy from the auth service's response into the request to the upstream. They replace the client's
+	// headers of the same names.
+	CopyHeaders []string `json:"copy_headers,omitempty"`
+
+	// The headers to copy from the auth service's response into the response to an accepted request. Set-Cookie is
+	// always copied.
+	ClientHeaders []string `json:"client_headers,omitempty"`
+
+	// The login page to which a client is redirected when the auth service responds with 401. It is a URL, or a path
+	// on the same host.
+	// Default: the client gets the 401.
+	LoginURL string `json:"login_url,omitempty"`
+
+	// The query parameter of `login_url` that carries the URL which the client requested. If `login_url` is a path,
+	// the parameter carries only the requested path.
+	// Default: `rd`.
+	LoginParameter string `json:"login_parameter,omitempty"`
+
+	// The Host header of the request to the auth service. It can include a port. It changes neither the address that
+	// the gateway connects to, nor the name that the service's certificate must have.
+	// Default: the host of `url`.
+	Host string `json:"host,omitempty"`
+
+	// Changes the headers of the request to the auth service.
+	RequestHeaders *HeaderOps `json:"request_headers,omitempty"`
+}
+
+// CORS allows web pages of other origins to call the route (cross-origin resource sharing).
+type CORS struct {
+	// The allowed origins, such as `https://app.example.com`, `https://*.example.com` or `capacitor://localhost`. `*`
+	// allows every origin, even with `credentials`.
+	Origins []string `json:"origins"`
+
+	// The allowed methods.
+	// Default: `[GET, HEAD, POST]`.
+	Methods []string `json:"methods,omitzero"`
+
+	// The allowed request headers. `*` allows all headers.
+	Headers []string `json:"headers,omitempty"`
+
+	// The response headers that a page may read.
+	ExposeHeaders []string `json:"expose_headers,omitempty"`
+
+	// Allows requests with cookies or HTTP authentication.
+	Credentials bool `json:"credentials,omitempty"`
+
+	// How long a browser may cache the response to a preflight request. `0s` turns the caching off.
+	// Default: the browser decides.
+	MaxAge *Duration `json:"max_age,omitempty"`
+}
+
+// Access allows or denies clients by IP address on all routes. A client gets 403 if any rule denies it. If some rules
+// have `allow`, at least one of these rules must also allow the client.
+type Access struct {
+	// The rule's name.
+	Name string `json:"name"`
+
+	// The networks whose clients are allowed.
+	Allow *CIDRs `json:"allow,omitempty"`
+
+	// The networks whose clients are denied, even if `allow` includes them.
+	Deny *CIDRs `json:"deny,omitempty"`
+}
