@@ -13,12 +13,10 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
 	"github.com/meshgw/meshgw/test/docpage"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
-const (
-	referenceDir = "../docs/reference/"
-	examplesDir  = "testdata/examples/"
-)
+const examplesDir = "testdata/examples/"
 
 // A block is a map in a route file. It has a section in the reference, on the page of its top-level key.
 type block struct {
@@ -234,7 +232,7 @@ func TestTheReferenceHasEveryKeyOfARouteFile(t *testing.T) {
 		pages[keyOf(top)] = sections(t, blocksOf(top), comments)
 	}
 	for name, content := range pages {
-		if err := docpage.Check(referenceDir+name+".md", "keys", content, *update); os.IsNotExist(err) {
+		if err := docpage.Check(filepath.Join(repo.Path(t, "docs/reference"), name+".md"), "keys", content, *update); os.IsNotExist(err) {
 			t.Errorf("the top-level key %[1]s has no page. Copy docs/reference/access.md to docs/reference/%[1]s.md, change its title and "+
 				"introduction, and run: go generate ./internal/testing/docpage", name)
 		} else if err != nil {

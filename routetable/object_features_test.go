@@ -1,13 +1,13 @@
 package routetable_test
 
 import (
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // specFiles are the files of this package whose comments become the schema and the reference.
@@ -18,10 +18,7 @@ var specFiles = []string{
 // specComments returns the comments of all types of a route file, including those of features.
 func specComments(t *testing.T) map[string]string {
 	t.Helper()
-	files, err := filepath.Glob("../internal/features/*/spec/*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
+	files := repo.Glob(t, "routetable/*spec/*.go")
 	all := map[string]string{}
 	for _, file := range slices.Concat(specFiles, files) {
 		if strings.HasSuffix(file, "_test.go") {
@@ -46,7 +43,7 @@ func TestOtherProgramsCanNameEveryTypeOfARouteFile(t *testing.T) {
 			return
 		}
 		seen[typ] = true
-		if _, has := aliases[typ.Name()]; !has && strings.Contains(typ.PkgPath(), "/internal/features/") {
+		if _, has := aliases[typ.Name()]; !has && strings.HasSuffix(typ.PkgPath(), "spec") {
 			t.Errorf("object_features.go has no alias %s for %v", typ.Name(), typ)
 		}
 		switch typ.Kind() {

@@ -1,17 +1,15 @@
 package routetable
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 func TestTheManualListsEveryWarning(t *testing.T) {
-	page, err := os.ReadFile("../docs/reference/warnings.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := repo.Read(t, "docs/reference/warnings.md")
 	var listed []warning
 	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllSubmatch(page, -1) {
 		listed = append(listed, warning(row[1]))
