@@ -42,6 +42,7 @@ func TestAnUpgradeAndTheWayBackKeepTheBill(t *testing.T) {
 	m.run("meshgw", "backup", "restore", backup, "--data-dir", filepath.Join(m.dir, "restored"), "--keyring", m.keyring)
 	m.nodes = []*process{m.start("restored")}
 	m.served = backedUp
+	m.command("remove", "--failed") // accepts the loss of the requests after the backup
 	m.checkBill()
 }
 
