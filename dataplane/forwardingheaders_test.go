@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"net/http"
 	"net/netip"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/test/proxytest"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // startHeaderMirror starts a gateway with one route, which has the given keys. Its service returns each request header
@@ -47,10 +47,7 @@ func fateOf(g *proxytest.Gateway, name string) string {
 
 func TestTheTableOfForwardingHeadersIsTrue(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/reference/headers.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := repo.Read(t, "docs/reference/headers.md")
 	_, section, _ := strings.Cut(string(page), "## Forwarding headers\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	direct, proxied := startHeaderMirror(t, "", dataplane.Config{}), startHeaderMirror(t, "", trustingLoopback(dataplane.Config{}))

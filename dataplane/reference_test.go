@@ -11,13 +11,14 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/test/docpage"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 var update = flag.Bool("update", false, "rewrite the parts of the docs that are made from the code")
 
 func TestTheReferenceHasEveryErrorCode(t *testing.T) {
 	comments := map[string]string{} // by constant
-	file, err := parser.ParseFile(token.NewFileSet(), "problem/problem.go", nil, parser.ParseComments)
+	file, err := parser.ParseFile(token.NewFileSet(), "protocol/problem/problem.go", nil, parser.ParseComments)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +43,7 @@ func TestTheReferenceHasEveryErrorCode(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "| `%v` | %d | %v | %s |\n", c, c.Status(), c.GRPCStatus(), comments[names[c-1]])
 	}
-	if err := docpage.Check("../docs/reference/errors.md", "errors", b.String(), *update); err != nil {
+	if err := docpage.Check(repo.Path(t, "docs/reference/errors.md"), "errors", b.String(), *update); err != nil {
 		t.Error(err)
 	}
 }

@@ -218,9 +218,9 @@ func TestARestingUpstreamFollowsADrainAndStaysAwakeUntilItsRequestsHaveReturned(
 		g := n.startGateway(dataplane.Config{}, inTwoRegions(n.startService("eu").addr, n.startService("us").addr))
 		sendSteadily(t, g, get)
 		g.expectAwake(t, 2*time.Minute)
-		g.DrainRegions(func(region, _ string) bool { return region == "eu" })
+		g.Proxy().AvoidRegions(func(region, _ string) bool { return region == "eu" })
 		g.expectAwake(t, time.Second, "up")
-		g.DrainRegions(func(string, string) bool { return false })
+		g.Proxy().AvoidRegions(func(string, string) bool { return false })
 		g.expectAwake(t, 50*time.Second, "up")
 		sendSteadily(t, g, get)
 		g.expectAwake(t, 40*time.Second, "up") // the region has its whole share, but returning requests still have a limit

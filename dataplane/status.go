@@ -206,6 +206,14 @@ func (s *Server) Loads(rate, cpu float64) []failover.Load {
 	return all
 }
 
+// AwakeUpstreams returns the names of the upstreams that get periodic work.
+func (s *Server) AwakeUpstreams() (names []string) {
+	for _, u := range s.regions.Awake(s.table.Load()) {
+		names = append(names, u.Name)
+	}
+	return names
+}
+
 // Checks reports whether the route table has health checks.
 func (s *Server) Checks() bool {
 	return slices.ContainsFunc(s.regions.Awake(s.table.Load()), func(u *live.Upstream) bool { return u.Check != nil })
