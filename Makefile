@@ -42,7 +42,7 @@ run: ## a gateway with the routes of deploy/example, or, with UPSTREAM=URL, in f
 
 .PHONY: test
 test: ## test the gateway: unit tests, simulations, and smoke tests with real processes; needs only Go
-	$(GO_TEST) -short -parallel 16 ./dataplane $(GATEWAY) # dataplane takes longest, so it starts first
+	$(GO_TEST) -short -parallel 16 ./test/proxy $(GATEWAY) # test/proxy takes longest, so it starts first
 
 .PHONY: build
 build: ## bin/: all five programs, and the stock serf command

@@ -8,18 +8,26 @@ work=$(mktemp -d)
 trap 'git worktree remove --force "$work/old"; rm -rf "$work"' EXIT
 git worktree add --quiet --detach "$work/old" "$release"
 
-packages="dataplane failover internal/state/crdt internal/telemetry quota routetable routetable/replica"
+packages="failover internal/state/crdt internal/telemetry quota routetable routetable/replica test/proxy"
 both=
 for pkg in $packages; do
-	[ -d "$work/old/$pkg" ] || continue # it is new
+	old=$pkg
+	if [ ! -d "$work/old/$old" ]; then
+		case $pkg in # where it is in 0.9.0
+		test/proxy) old=dataplane ;;
+		internal/state/crdt | internal/telemetry) old=$(basename "$pkg") ;;
+		*) continue ;; # it is new
+		esac
+	fi
 	name=$(basename "$pkg") both="$both $(basename "$pkg")"
 	go test -c -o "$work/new-$name.test" "./$pkg"
-	(cd "$work/old" && go test -c -o "$work/old-$name.test" "./$pkg")
+	(cd "$work/old" && go test -c -o "$work/old-$name.test" "./$old")
 done
 for round in 1 2 3 4 5 6; do
 	for side in old new; do
 		for name in $both; do
-			"$work/$side-$name.test" -test.run '^$' -test.bench "${BENCH:-.}" -test.benchtime 50ms -test.benchmem >>"$work/$side.txt"
+			"$work/$side-$name.test" -test.run '^$' -test.bench "${BENCH:-.}" -test.benchtime 50ms -test.benchmem >"$work/run.txt"
+			sed "s|^pkg: .*|pkg: $name|" "$work/run.txt" >>"$work/$side.txt" # benchstat compares only within a package
 		done
 	done
 done

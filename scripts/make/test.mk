@@ -28,7 +28,7 @@ compile: compile-programs ## compile all tests and the programs that they start,
 # The packages below the current directory that leave out tests under -short. That includes all tests that start a node
 # as a process, and those that test-laptop skips. The packages of MARKED_LONG have many other tests, so they mark the long
 # tests with //test:long instead, and only those are repeated.
-MARKED_LONG := ./dataplane
+MARKED_LONG := ./test/proxy
 LONG = $$(go list -f '{{.Dir}}' ./... | while read -r dir; do grep -qsE 'testing\.Short\(|programs\.Build\(|nodetest\.|test/needs|\[short\]' "$$dir"/*_test.go "$$dir"/testdata/script/* && echo ".$${dir\#"$$PWD"}"; done)
 # These packages of LONG keep all processors busy, so they run after the tests with processes.
 HEAVY := ./test/sim ./test/scalesim ./test/yearsim ./quota ./routetable/replica

@@ -207,7 +207,7 @@ func askLink(t *testing.T, addr string, secure *tls.Config, link string) int {
 }
 
 // No route publishes what a node is controlled by, whatever name leads there. Addresses outside of this
-// machine are for tests with a dialer of their own: see dataplane/server_forbiddenaddr_test.go.
+// machine are for tests with a dialer of their own: see test/proxy/server_forbiddenaddr_test.go.
 func TestNoRouteReachesControlPorts(t *testing.T) {
 	w := newWorld(t)
 	a := w.start("a", "--mesh", "127.0.0.1:0", "--insecure")

@@ -1,0 +1,5 @@
+//go:build race
+
+package proxy_test
+
+const raceEnabled = true // its instrumentation allocates
