@@ -178,7 +178,7 @@ func (f logFields) addFile(t *testing.T, path string) {
 
 // Users filter the log by these names.
 func TestTheReferenceListsEventsThatTheCodeLogs(t *testing.T) {
-	page, err := os.ReadFile(logReference)
+	page, err := os.ReadFile(repo.Path(t, logReference))
 	if err != nil {
 		t.Fatal(err)
 	}
