@@ -6,10 +6,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 func TestEveryScenarioParses(t *testing.T) {
-	const dir = "../scenarios"
+	dir := repo.Path(t, "scripts/chaos/scenarios")
 	names, err := scenarios(dir)
 	if err != nil {
 		t.Fatal(err)

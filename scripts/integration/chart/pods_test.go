@@ -14,6 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/test/nodetest"
 	"github.com/meshgw/meshgw/test/poll"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // podSpec is what a kubelet needs to start the StatefulSet's pods.
@@ -181,10 +182,7 @@ func (p *pod) status(method, url, token string) int {
 // followRotationGuide runs the commands of the guide. Only kubectl exec is replaced, because it needs a kubelet.
 func (p *pod) followRotationGuide() {
 	p.c.t.Helper()
-	guide, err := os.ReadFile("../../../docs/helm.md")
-	if err != nil {
-		p.c.t.Fatal(err)
-	}
+	guide := repo.Read(p.c.t, "docs/helm.md")
 	_, section, _ := strings.Cut(string(guide), "## Rotate the gossip key")
 	_, commands, _ := strings.Cut(section, "```sh\n")
 	commands, _, _ = strings.Cut(commands, "```")
