@@ -17,7 +17,7 @@
 // Server.handle runs the steps of a request, each of which is a package: match, admit, forward, respond
 // and observe. The steps work on an exchange.Exchange, which is the same for all versions of HTTP, and
 // read the table of package live. ARCHITECTURE.md describes the steps. Features take part in a request
-// through the contract in dataplane/feature, which request_filters.go and the side files implement.
+// through the contract in package feature, which request_filters.go and the side files implement.
 //
 // To prevent request smuggling, a message that two parsers could read differently is rejected and its
 // connection is closed. The client gets 400, 501 or 505 for such a request, and 502 for such a response

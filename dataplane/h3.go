@@ -189,7 +189,7 @@ func (f *downstreamH3) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// WithheldBody implements downstream.HTTP.
+// WithheldBody implements exchange.HTTPDownstream.
 func (f *downstreamH3) WithheldBody() exchange.WithheldBody {
 	f.expectsContinue.Store(true)
 	return f

@@ -45,7 +45,7 @@ func (b *h1WithheldBody) AwaitBody(d time.Duration) bool {
 // HasArrived implements forward.WithheldBody.
 func (b *h1WithheldBody) HasArrived() bool { return b.h1.in.Buffered() > 0 }
 
-// WithheldBody implements downstream.HTTP.
+// WithheldBody implements exchange.HTTPDownstream.
 func (f *downstreamH1) WithheldBody() exchange.WithheldBody {
 	if f.x.Length == message.Chunked {
 		f.chunks.reset(f.in)
@@ -54,7 +54,7 @@ func (f *downstreamH1) WithheldBody() exchange.WithheldBody {
 	return &h1WithheldBody{h1Body: &f.body}
 }
 
-// WithheldBody implements downstream.HTTP.
+// WithheldBody implements exchange.HTTPDownstream.
 func (f *downstreamH2) WithheldBody() exchange.WithheldBody { return &f.body }
 
 // SendContinue implements forward.ContinueSender.

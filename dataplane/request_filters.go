@@ -177,7 +177,7 @@ func finishHooks(x *exchange.Exchange, err error) {
 // Proxy returns what the features of a node can ask of the Server.
 func (s *Server) Proxy() feature.Proxy { return proxy{s} }
 
-// proxy implements filter.Proxy.
+// proxy implements feature.Proxy.
 type proxy struct{ server *Server }
 
 func (p proxy) AssignRoute(x *exchange.Exchange, route string) {

@@ -40,13 +40,13 @@ func (p *protocol) begin(x *exchange.Exchange, client exchange.HTTPDownstream, d
 	}
 }
 
-// RequestTarget implements downstream.HTTP.
+// RequestTarget implements exchange.HTTPDownstream.
 func (f *downstreamH1) RequestTarget() []byte { return f.head.target }
 
-// RequestTarget implements downstream.HTTP.
+// RequestTarget implements exchange.HTTPDownstream.
 func (f *downstreamH2) RequestTarget() []byte { return targetOf(&f.stream.Head) }
 
-// RequestTarget implements downstream.HTTP.
+// RequestTarget implements exchange.HTTPDownstream.
 func (f *downstreamH3) RequestTarget() []byte { return targetOf(&f.stream.Head) }
 
 func targetOf(head *http2.Head) []byte {

@@ -11,23 +11,23 @@ import (
 // backgroundTimeout bounds the waits of a request that has no client, which could otherwise end it by leaving.
 const backgroundTimeout = 30 * time.Second
 
-// ChooseTarget implements filter.Proxy.
+// ChooseTarget implements feature.Proxy.
 func (p proxy) ChooseTarget(x *exchange.Exchange) { p.server.forwarder.ChooseTarget(x) }
 
-// PeekBody implements filter.Proxy.
+// PeekBody implements feature.Proxy.
 func (proxy) PeekBody(x *exchange.Exchange, limit int64) [][]byte { return forward.PeekBody(x, limit) }
 
-// RequireBody implements filter.Proxy.
+// RequireBody implements feature.Proxy.
 func (proxy) RequireBody(x *exchange.Exchange, limit int64) [][]byte {
 	return forward.RequireBody(x, limit)
 }
 
-// EditBody implements filter.Proxy.
+// EditBody implements feature.Proxy.
 func (proxy) EditBody(x *exchange.Exchange, start, end int64, text string) bool {
 	return forward.EditBody(x, start, end, text)
 }
 
-// Background implements filter.Proxy.
+// Background implements feature.Proxy.
 func (p proxy) Background(from *exchange.Exchange, fields []message.Field, receive func(*exchange.Exchange) error) {
 	s := p.server
 	sub := s.derive(from, stageRouted, cloneFields(fields))

@@ -22,18 +22,18 @@ const (
 
 var errFetchBounds = errors.New("the response is too large or too slow")
 
-// AppendText implements filter.Proxy.
+// AppendText implements feature.Proxy.
 func (p proxy) AppendText(b []byte, x *exchange.Exchange, text []routetable.Part) []byte {
 	return p.server.headers.AppendParts(b, x, text)
 }
 
-// AppendRewritten implements filter.Proxy.
+// AppendRewritten implements feature.Proxy.
 func (p proxy) AppendRewritten(b []byte, x *exchange.Exchange) []byte {
 	origin := p.server.headers.Origin(x)
 	return x.Route.AppendTarget(x.Route.AppendHost(b, origin), origin)
 }
 
-// Fetch implements filter.Proxy.
+// Fetch implements feature.Proxy.
 func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.HeaderEdit) *feature.Response {
 	u := from.Table.UpstreamByName[upstream]
 	if u == nil || u.Protocol == routetable.TCP {

@@ -16,7 +16,7 @@ import (
 	"github.com/meshgw/meshgw/internal/telemetry"
 )
 
-// Subrequests implements filter.Proxy.
+// Subrequests implements feature.Proxy.
 func (p proxy) Subrequests(x *exchange.Exchange, requests []feature.Subrequest) bool {
 	if !x.Memory.Take(int64(len(requests))*(subrequestCost+requestCost), x.Priority) {
 		return feature.RejectOutOfMemory(x)
@@ -73,7 +73,7 @@ func (p proxy) Subrequests(x *exchange.Exchange, requests []feature.Subrequest) 
 	return true
 }
 
-// IsSubrequest implements filter.Proxy.
+// IsSubrequest implements feature.Proxy.
 func (proxy) IsSubrequest(x *exchange.Exchange) bool {
 	_, is := x.Downstream.(*subrequest)
 	return is

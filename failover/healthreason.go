@@ -1,6 +1,3 @@
-// Package healthreason writes and parses the reasons why an endpoint is out of service. Gossip carries the failure of a
-// health check only as text, and nodes of every release parse these texts. They are therefore a wire format, and must
-// not be reworded.
 package failover
 
 import (
@@ -8,15 +5,19 @@ import (
 	"strings"
 )
 
+// This file writes and parses the reasons why an endpoint is out of service. Gossip carries the failure of a health
+// check only as text, and nodes of every release parse these texts. They are therefore a wire format, and must not be
+// reworded.
+
 // UnexpectedAnswer is the failure of a health check whose response lacks the expected text.
 const UnexpectedAnswer = "the answer lacks the expected text"
 
 const statusPrefix = "status "
 
-// Status returns the failure of a health check whose response has the wrong status.
+// StatusReason returns the failure of a health check whose response has the wrong status.
 func StatusReason(status int) string { return statusPrefix + strconv.Itoa(status) }
 
-// Source is the mechanism by which the nodes of a region have taken an endpoint out of service.
+// ReasonSource is the mechanism by which the nodes of a region have taken an endpoint out of service.
 type ReasonSource string
 
 // The sources.
@@ -32,10 +33,10 @@ type Reason struct {
 	Failure string
 }
 
-// String returns the text that Parse reads.
+// String returns the text that ParseReason reads.
 func (r Reason) String() string { return string(r.Source) + r.Node + ": " + r.Failure }
 
-// Parse reads the text of a Reason. Any other text becomes the Failure of a Reason without a Source.
+// ParseReason reads the text of a Reason. Any other text becomes the Failure of a Reason without a Source.
 func ParseReason(text string) Reason {
 	for _, source := range []ReasonSource{ByCheck, ByBreaker} {
 		if rest, ok := strings.CutPrefix(text, string(source)); ok {

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 
-	keyfile "github.com/meshgw/meshgw/gossip/keyring" // a test has a function keyring
+	"github.com/meshgw/meshgw/gossip/keyring"
 	"github.com/meshgw/meshgw/gossip/stream"
 )
 
@@ -32,7 +32,7 @@ func loadKeyring(file string) (*memberlist.Keyring, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read keyring: %w", err)
 	}
-	keys, err := keyfile.Parse(data)
+	keys, err := keyring.Parse(data)
 	if err != nil {
 		return nil, fmt.Errorf("read keyring %s: %w", file, err)
 	}

@@ -1,6 +1,6 @@
 package gossip
 
-import sealed "github.com/meshgw/meshgw/gossip/keyring"
+import "github.com/meshgw/meshgw/gossip/keyring"
 
 // PrimaryKey returns the fingerprint of the key with which this node encrypts; empty without a
 // keyring.
@@ -19,13 +19,13 @@ func (m *Mesh) Seal(data []byte) []byte {
 	if keys == nil {
 		return data
 	}
-	return sealed.Seal(keys.GetPrimaryKey(), data)
+	return keyring.Seal(keys.GetPrimaryKey(), data)
 }
 
 // Unseal returns what Seal was called with. The key must still be in the keyring.
 func (m *Mesh) Unseal(file []byte) ([]byte, error) {
 	if keys := m.keyring(); keys != nil {
-		return sealed.Open(keys.GetKeys(), file)
+		return keyring.Open(keys.GetKeys(), file)
 	}
-	return sealed.Open(nil, file)
+	return keyring.Open(nil, file)
 }

@@ -73,7 +73,7 @@ func secureCall(t *testing.T, dialer, listener *StreamTLS, name string) (dialed,
 		}
 		defer c.Close()
 		local := &localNode{cfg: Config{TLS: listener, RetiredKeys: noRetiredKeys{}}}
-		local.keys.Store(keyring(t, "a"))
+		local.keys.Store(newKeyring(t, "a"))
 		callee := newCalls(local, nil)
 		callee.server.Answer = func(_ *stream.Stream, _ string, word []byte) ([]byte, error) { return word, nil }
 		callee.onKeyError = func(_ string, handshake error) { err = handshake }
@@ -88,7 +88,7 @@ func secureCall(t *testing.T, dialer, listener *StreamTLS, name string) (dialed,
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	local := &localNode{network: Sockets{}}
-	local.keys.Store(keyring(t, "a"))
+	local.keys.Store(newKeyring(t, "a"))
 	s, err := local.dialStream(ctx, ln.Addr().String(), secure)
 	if err == nil {
 		var got []byte
@@ -184,7 +184,7 @@ func TestACallerNeedsTheCertificateOfAMember(t *testing.T) {
 	}
 }
 
-func keyring(t *testing.T, keys ...string) *memberlist.Keyring {
+func newKeyring(t *testing.T, keys ...string) *memberlist.Keyring {
 	t.Helper()
 	var raw [][]byte
 	for _, k := range keys {

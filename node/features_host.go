@@ -13,7 +13,7 @@ import (
 	"github.com/meshgw/meshgw/node/members"
 )
 
-// featureMesh implements filter.Mesh.
+// featureMesh implements feature.Mesh.
 type featureMesh struct {
 	mesh    *meshRef
 	members *members.List

@@ -89,7 +89,7 @@ func (r *requirements) listenerNames() []string {
 	return names
 }
 
-// nodeListeners implements table.Hooks.NodeListeners.
+// nodeListeners implements routes.Hooks.NodeListeners.
 func (r *requirements) nodeListeners() (own, elsewhere []string) {
 	for _, report := range r.members.Roster.Nodes() {
 		if report.ID != r.self.Identity.ID {
@@ -194,7 +194,7 @@ func (n *Node) knownRegions() regions.Known {
 	return known
 }
 
-// unknownRegions implements table.Hooks.UnknownRegions.
+// unknownRegions implements routes.Hooks.UnknownRegions.
 func (n *Node) unknownRegions(spec *routetable.Spec) routetable.Problems {
 	return n.knownRegions().Warnings(spec)
 }

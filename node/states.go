@@ -23,7 +23,7 @@ const (
 	ticketKeysState   = "ticket-keys"
 )
 
-// stateRows is the table of replicated states. Package states explains the columns.
+// stateRows is the table of replicated states. saved.Row explains the columns.
 func (n *Node) stateRows() []saved.Row {
 	rows := []saved.Row{
 		// These states describe running nodes, so they are not saved.
@@ -39,7 +39,7 @@ func (n *Node) stateRows() []saved.Row {
 		{Name: rotationState, State: n.rotation.Requests(), Backup: saved.NotBackedUp},
 		{Name: trialsState, State: n.trials, Receive: n.trials.Receive, Backup: saved.NotBackedUp},
 
-		// The route table has several files, with its history and earlier versions, which package table writes.
+		// The route table has several files, with its history and earlier versions, which package routes writes.
 		{
 			Name:        routesState,
 			State:       n.routes.Store(),

@@ -34,9 +34,10 @@
 //	slots_*                concurrency limits, at a node (slotLease) and at the home (slotPool)
 //	calls_*                requests with a cost, which the home decides one by one
 //	messages_*             the meanings of the messages, and how they are received and sent
+//	wheel                  the timers
 //	headers                response headers
 //	status, shortage       the status for operators
 //
-// Package internal/peers keeps what is known about the other nodes. Package wire turns
-// messages into bytes, and package wheel provides the timers.
+// Package peers keeps what is known about the other nodes. Package wire turns
+// messages into bytes.
 package quota

@@ -1,10 +1,10 @@
-// Package wheel implements a timer wheel, which keeps items until they are due. Adding an item takes
-// constant time.
 package quota
 
 import "time"
 
-// Step is the resolution: an item may come earlier by up to one step.
+// This file implements a timer wheel, which keeps items until they are due. Adding an item takes constant time.
+
+// WheelStep is the resolution: an item may come earlier by up to one step.
 const WheelStep = 10 * time.Millisecond
 
 const (

@@ -75,7 +75,7 @@ not change the data directory, so you can run it beside a running node.`,
 	return cmd
 }
 
-// addSetting adds the flag of a setting. It keeps the value as text: config.Load checks
+// addSetting adds the flag of a setting. It keeps the value as text: settings.Load checks
 // all settings together, from flags, environment and file.
 func addSetting(cmd *cobra.Command, s settings.Setting, given map[string][]string) {
 	usage := s.Help + " [" + s.Key + "]"

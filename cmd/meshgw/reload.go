@@ -14,7 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
-	config "github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 func reloadCommand() *cobra.Command {
@@ -29,13 +29,13 @@ If the node writes its access log to a file, it reopens that file.`,
 		Args:    cli.NoArgs,
 	}
 	t := addClientFlags(cmd)
-	settings := cmd.Flags().String("config", "",
+	settingsFile := cmd.Flags().String("config", "",
 		"settings `FILE` of a node on this machine, from which its admin address is read")
 	pid := cmd.Flags().Int("pid", 0,
 		"process ID of the node; the process gets SIGHUP if its admin address cannot be reached")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if *settings != "" {
-			t.admin = cmp.Or(t.admin, adminURL(*settings))
+		if *settingsFile != "" {
+			t.admin = cmp.Or(t.admin, adminURL(*settingsFile))
 		}
 		client, err := t.client()
 		if err != nil {
@@ -70,8 +70,8 @@ func printWaiting(cmd *cobra.Command, client *api.Client) error {
 
 // adminURL returns where this machine reaches the admin API of a node with these settings. It is empty if
 // they have a mistake, which the node then reports itself.
-func adminURL(settings string) string {
-	cfg, err := config.Load(nil, os.Environ(), settings)
+func adminURL(path string) string {
+	cfg, err := settings.Load(nil, os.Environ(), path)
 	if err != nil {
 		return ""
 	}

@@ -1,5 +1,5 @@
 // Package credentials finds the credentials in a request, names a stored API key without revealing it, and writes the
-// challenges for bearer tokens.
+// challenges for bearer tokens. ClaimRules decide whether verified claims meet the requirements of a route.
 package credentials
 
 import (

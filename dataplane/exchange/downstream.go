@@ -1,7 +1,3 @@
-// Package downstream defines what every version of HTTP must do for a client's request.
-//
-// Add a method here if a step of the request needs something from the protocol. The compiler then finds each protocol
-// that lacks it. Use an optional interface only for an optimisation that changes no result, such as splice.
 package exchange
 
 import (
@@ -9,7 +5,12 @@ import (
 	"time"
 )
 
-// HTTP is the Downstream of a request that has arrived over HTTP/1.1, HTTP/2 or HTTP/3. TCP connections and the
+// This file defines what every version of HTTP must do for a client's request.
+//
+// Add a method here if a step of the request needs something from the protocol. The compiler then finds each protocol
+// that lacks it. Use an optional interface only for an optimisation that changes no result, such as splice.
+
+// HTTPDownstream is the Downstream of a request that has arrived over HTTP/1.1, HTTP/2 or HTTP/3. TCP connections and the
 // requests that the node makes itself have only an exchange.Downstream.
 type HTTPDownstream interface {
 	Downstream

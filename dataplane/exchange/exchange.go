@@ -1,4 +1,7 @@
 // Package exchange defines the state of a request and its response, which all steps of the proxy share.
+//
+// downstream.go defines what every version of HTTP must do for a request, and sessionid.go ties a session to its
+// endpoint.
 package exchange
 
 import (
@@ -107,7 +110,7 @@ type Exchange struct {
 	Result  Result
 	Scratch *Scratch
 	Memory  budget.Account // what the request holds beyond its basic cost; EndResponse gives it back
-	Hooks   any            // a []filter.Hook, or nil; that package imports this one
+	Hooks   any            // a []feature.Hook, or nil; that package imports this one
 }
 
 // Decision is the route of the request, and what its settings and the limits have decided.

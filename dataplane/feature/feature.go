@@ -1,5 +1,5 @@
-// Package filter is the contract between a node and its features. A feature is a directory below
-// dataplane/feature whose constructor returns a [Feature]. README.md explains how to add one.
+// Package feature is the contract between a node and its features. A feature is a directory below
+// this one whose constructor returns a [Feature]. README.md explains how to add one.
 //
 // A request meets the features in this order:
 //

@@ -1,5 +1,3 @@
-// Package cors writes the CORS headers, with which a browser lets scripts from other origins read a
-// response.
 package headers
 
 import (
@@ -10,7 +8,9 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// Preflight returns the method that a preflight (Fetch, section 4.8) asks about; nil if the request,
+// This file writes the CORS headers, with which a browser lets scripts from other origins read a response.
+
+// IsPreflight returns the method that a preflight (Fetch, section 4.8) asks about; nil if the request,
 // with this method and these fields, is not one.
 func IsPreflight(method []byte, request []message.Field) []byte {
 	if string(method) != "OPTIONS" {
@@ -23,7 +23,7 @@ func IsPreflight(method []byte, request []message.Field) []byte {
 	return asked
 }
 
-// AppendResponse appends the headers of the rule for the origin of the request; only Vary if it is not
+// AppendCORS appends the headers of the rule for the origin of the request; only Vary if it is not
 // allowed. fields are those of the response.
 func AppendCORS(fields []message.Field, c *routetable.CompiledCORS, request []message.Field) []message.Field {
 	fields, allowed := appendOrigin(fields, c, request)
@@ -78,7 +78,7 @@ func exposedFields(c *routetable.CompiledCORS, fields []message.Field) []byte {
 	return names
 }
 
-// AppendPreflight is AppendResponse for a preflight that asks about a method. With credentials "*" is
+// AppendPreflight is AppendCORS for a preflight that asks about a method. With credentials "*" is
 // not a wildcard for browsers, and it never includes Authorization (Fetch, section 3.3.3), so the
 // requested names are listed.
 func AppendPreflight(

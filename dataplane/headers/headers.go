@@ -1,5 +1,5 @@
-// Package headers writes the request line and headers of requests to endpoints and auth services, and
-// the headers of responses.
+// Package headers writes the request line and headers of requests to endpoints and auth services, and the headers of
+// responses, including those of CORS.
 package headers
 
 import (

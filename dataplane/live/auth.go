@@ -31,7 +31,7 @@ type AuthMethod struct {
 	Policy           auth.Policy  // for JWT
 	Users            *auth.Users  // for Basic
 	Service          *AuthService // for Forward
-	Feature          any          // a filter.AuthMethod if the method is a feature; that package imports this one
+	Feature          any          // a feature.AuthMethod if the method is a feature; that package imports this one
 
 	basicChallenge string
 }

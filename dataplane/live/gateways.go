@@ -18,7 +18,7 @@ import (
 // this node to an upstream there. To the balancer each is an endpoint. It has breaker,
 // latency and slots for this upstream alone, so that one slow upstream does not affect the others.
 // All upstreams share the connections (see endpoint.Link), and know whether the gateway can be reached
-// at all (see package reach).
+// at all (see package linkmonitor).
 //
 // The fields are guarded by UpstreamState.regionMu. Balancer and map are replaced, never
 // modified.

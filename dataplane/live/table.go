@@ -56,7 +56,7 @@ type Route struct {
 	Mirror           *Mirror         // nil if there is none
 	NoUpstreamSeries *metrics.Series // metrics of responses without an upstream
 	Traffic          *telemetry.Series
-	Filters          any // a []filter.Filter, or nil; that package imports this one
+	Filters          any // a []feature.Filter, or nil; that package imports this one
 }
 
 // Target is one of the upstreams between which a rule splits its requests.

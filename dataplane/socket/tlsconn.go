@@ -1,5 +1,3 @@
-// Package tlsconn opens TLS connections that can tell, without waiting, whether the peer has
-// sent something.
 package socket
 
 import (
@@ -12,7 +10,9 @@ import (
 	"github.com/meshgw/meshgw/internal/sched/pause"
 )
 
-// Client returns the client side of a TLS connection over c. Pauses of the process extend its write
+// This file opens TLS connections that can tell, without waiting, whether the peer has sent something.
+
+// TLSClient returns the client side of a TLS connection over c. Pauses of the process extend its write
 // deadlines, unless pauses is nil.
 func TLSClient(c net.Conn, cfg *tls.Config, pauses *pause.Detector) *tls.Conn {
 	b := &transport{Conn: c, raw: Raw(c), writing: writeDeadline{pauses: pauses}}
@@ -20,7 +20,7 @@ func TLSClient(c net.Conn, cfg *tls.Config, pauses *pause.Detector) *tls.Conn {
 	return tls.Client(b, cfg)
 }
 
-// IsIdle reports whether a connection made by Client is open and nothing has arrived but what TLS
+// IsTLSIdle reports whether a connection made by TLSClient is open and nothing has arrived but what TLS
 // itself needs, such as session tickets. No Read may be in progress.
 func IsTLSIdle(t *tls.Conn) bool {
 	b, ok := t.NetConn().(*transport)
@@ -33,7 +33,7 @@ func IsTLSIdle(t *tls.Conn) bool {
 	return errors.Is(err, errNothing) && !b.isWithinRecord()
 }
 
-// InputSize returns about how large the buffer is into which a connection made by Client reads. crypto/tls
+// TLSInputSize returns about how large the buffer is into which a connection made by TLSClient reads. crypto/tls
 // enlarges it to several records while data arrives fast, and never shrinks it. No Read may be in progress.
 func TLSInputSize(t *tls.Conn) int64 {
 	if b, ok := t.NetConn().(*transport); ok {
@@ -52,7 +52,7 @@ type transport struct {
 	net.Conn
 	raw   syscall.RawConn // nil for a connection without a descriptor
 	never bool            // Read never waits
-	one   [1]byte         // the buffer that IsIdle reads into
+	one   [1]byte         // the buffer that IsTLSIdle reads into
 
 	largestRead int // the most that Read was asked for
 

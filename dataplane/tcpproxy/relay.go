@@ -1,6 +1,7 @@
 // Package tcpproxy carries long connections: those of TCP routes, and those that an HTTP request has upgraded.
 // ReadServerName finds the name by which a TLS connection is routed, a Relay copies bytes between a client and an
-// endpoint, and a Registry has a Record of each open connection. Start with relay.go.
+// endpoint, and a Registry has a Record of each open connection. Tunnels tracks the open tunnels of each route.
+// Start with relay.go.
 //
 // Admission, limits, load balancing and logging are the steps of an HTTP request, which package dataplane runs once
 // for each connection.

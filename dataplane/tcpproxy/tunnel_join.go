@@ -1,5 +1,3 @@
-// Package tunnel tracks the open tunnels of each route, and lets other programs copy bytes both ways between a client
-// and an endpoint, for protocols such as WebSocket.
 package tcpproxy
 
 import (
@@ -12,7 +10,7 @@ import (
 	"github.com/meshgw/meshgw/internal/sched/pause"
 )
 
-// Timeouts are the timeouts of a tunnel. The zero value has the defaults.
+// TunnelTimeouts are the timeouts of a tunnel. The zero value has the defaults.
 type TunnelTimeouts struct {
 	Idle   time.Duration   // how long both directions may be silent; the default is an hour
 	Write  time.Duration   // how long either side may accept nothing; the default is a minute

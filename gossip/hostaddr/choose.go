@@ -1,5 +1,5 @@
-// Package hostaddr finds the address at which other nodes most likely reach this machine.
-// It opens no connection.
+// Package hostaddr finds the addresses that gossip needs. choose.go finds the address at which other nodes most
+// likely reach this machine, without opening a connection. seeds.go resolves seeds to the addresses of nodes.
 package hostaddr
 
 import (

@@ -1,5 +1,3 @@
-// Package seeds resolves a seed to the addresses of nodes. A seed is an IP address, a host name, or a
-// name with SRV records.
 package hostaddr
 
 import (
@@ -11,6 +9,9 @@ import (
 	"sync"
 	"time"
 )
+
+// This file resolves a seed to the addresses of nodes. A seed is an IP address, a host name, or a name with SRV
+// records.
 
 const (
 	defaultPort = "7946"
@@ -25,13 +26,13 @@ const (
 	maxAddrs = 1024
 )
 
-// A Resolver resolves host names.
+// A SeedResolver resolves host names.
 type SeedResolver interface {
 	// LookupHost returns the IPs of host.
 	LookupHost(ctx context.Context, host string) ([]string, error)
 }
 
-// Lookup returns the current addresses of a seed: host, host:port, or dnssrv+NAME, whose SRV
+// LookupSeed returns the current addresses of a seed: host, host:port, or dnssrv+NAME, whose SRV
 // records contain hosts and ports.
 func LookupSeed(ctx context.Context, names SeedResolver, seed string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)

@@ -1,5 +1,7 @@
 // Package keyring reads keyring files in Serf's format, which is a JSON array of base64 keys. The first
 // key is the primary key, which is used for encryption.
+//
+// The package also encrypts files with a gossip key (seal.go).
 package keyring
 
 import (

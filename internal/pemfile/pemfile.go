@@ -3,7 +3,8 @@
 // cannot be read, the whole file is rejected, with the line and the reason.
 //
 // blocks.go finds and decodes the PEM blocks, pemfile.go reads certificates, and pair.go
-// combines a certificate chain with its key.
+// combines a certificate chain with its key. revocation.go reads revocation lists, and revocation_check.go
+// checks certificate chains against them.
 package pemfile
 
 import (

@@ -1,9 +1,3 @@
-// Package background gives requests priority over background work on a node with one processor.
-//
-// Go's scheduler runs all runnable goroutines before it polls the network. Without this package,
-// requests would wait for a whole chain of goroutines, such as those that merge, publish, report and
-// save a route change. With several processors this is no problem, because another processor polls in
-// the meantime.
 package sched
 
 import (
@@ -12,6 +6,12 @@ import (
 	"sync/atomic"
 	"time"
 )
+
+// This file gives requests priority over background work on a node with one processor.
+//
+// Go's scheduler runs all runnable goroutines before it polls the network. Without it, requests would wait for a
+// whole chain of goroutines, such as those that merge, publish, report and save a route change. With several
+// processors this is no problem, because another processor polls in the meantime.
 
 // minStep is how long work goes on before it yields again: far longer than the three system calls of a yield take.
 const minStep = 100 * time.Microsecond
@@ -31,7 +31,7 @@ type yielder struct {
 	next atomic.Int64 // when a goroutine has to yield again
 }
 
-// Enable turns Yield on for the process, if it has one processor, until disable is called. It is for the program to call:
+// EnableYielding turns Yield on for the process, if it has one processor, until disable is called. It is for the program to call:
 // meshes in virtual time must not wait for a real socket.
 func EnableYielding() (disable func()) {
 	if runtime.GOMAXPROCS(0) > 1 {

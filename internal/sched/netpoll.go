@@ -1,6 +1,3 @@
-// Package netpoll lets a goroutine wait until Go's scheduler has polled the network. The scheduler
-// polls only when no goroutine is runnable, or after 10 ms. Calling runtime.Gosched does not make it
-// poll.
 package sched
 
 import (
@@ -9,7 +6,10 @@ import (
 	"syscall"
 )
 
-// Waiter waits for the next poll. It sends itself a byte: the kernel reports that after all sockets that were readable
+// This file lets a goroutine wait until Go's scheduler has polled the network. The scheduler polls only when no
+// goroutine is runnable, or after 10 ms. Calling runtime.Gosched does not make it poll.
+
+// PollWaiter waits for the next poll. It sends itself a byte: the kernel reports that after all sockets that were readable
 // before. It is safe for concurrent use: callers wait in turn, each for a poll of its own.
 type PollWaiter struct {
 	sender   int // descriptor
@@ -17,7 +17,7 @@ type PollWaiter struct {
 	raw      syscall.RawConn // the raw connection of receiver
 }
 
-// NewWaiter returns an error if the system has no two descriptors left.
+// NewPollWaiter returns an error if the system has no two descriptors left.
 func NewPollWaiter() (*PollWaiter, error) {
 	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {

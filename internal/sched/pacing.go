@@ -1,12 +1,3 @@
-// Package pacing orders the work of a busy node, so that the node finishes requests before it starts
-// more, and sends messages in bursts.
-//
-// Go's scheduler runs all runnable goroutines before it polls the network again. If hundreds of
-// requests arrive at once, all of them are forwarded before the first response is read. Each request
-// then needs its own buffers and connection, and its data has left the CPU's caches by the time it
-// continues. A Pacer starts the requests in batches, and lets the scheduler poll the network before
-// each batch. It does not limit the number of requests in progress, so a slow endpoint does not delay
-// requests to other endpoints.
 package sched
 
 import (
@@ -15,6 +6,15 @@ import (
 	"sync/atomic"
 	"time"
 )
+
+// This file orders the work of a busy node, so that the node finishes requests before it starts more, and sends
+// messages in bursts.
+//
+// Go's scheduler runs all runnable goroutines before it polls the network again. If hundreds of requests arrive at
+// once, all of them are forwarded before the first response is read. Each request then needs its own buffers and
+// connection, and its data has left the CPU's caches by the time it continues. A Pacer starts the requests in
+// batches, and lets the scheduler poll the network before each batch. It does not limit the number of requests in
+// progress, so a slow endpoint does not delay requests to other endpoints.
 
 const (
 	batchPerCPU = 32 // requests whose memory fits in the cache of a core
@@ -42,7 +42,7 @@ type batch struct {
 	isLate bool // the batches behind it do not wait for polls of their own
 }
 
-// New returns a Pacer that reads the number of requests in progress from inProgress; nil if the system has no descriptors
+// NewPacer returns a Pacer that reads the number of requests in progress from inProgress; nil if the system has no descriptors
 // for it.
 func NewPacer(inProgress *atomic.Int64) *Pacer {
 	polls, err := NewPollWaiter()

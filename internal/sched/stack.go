@@ -1,9 +1,8 @@
-// Package stack prepares the stacks of short-lived goroutines.
 package sched
 
 import "runtime"
 
-// Grow gives a goroutine that has just begun a stack of 8 KiB: the runtime grows the stack for the frame of this
+// GrowStack gives a goroutine that has just begun a stack of 8 KiB: the runtime grows the stack for the frame of this
 // function. Later it would have to copy all frames, which takes more instructions than the rest of a small request.
 func GrowStack() { reserve(false) }
 

@@ -49,7 +49,7 @@ type State struct {
 	Name      string `json:"name"`
 	File      string `json:"file"`
 	Bytes     int    `json:"bytes"`
-	Count     *int   `json:"count,omitempty"`     // as in states.Snapshot
+	Count     *int   `json:"count,omitempty"`     // as in saved.Snapshot
 	Encrypted bool   `json:"encrypted,omitempty"` // a node encrypts File with the gossip key
 }
 
@@ -193,7 +193,7 @@ func (b *Backup) open(keys [][]byte) ([]snapshot, error) {
 	return snapshots, nil
 }
 
-// missingKey is the error of sealed.Open if the key is not in the keyring.
+// missingKey is the error of keyring.Open if the key is not in the keyring.
 type missingKey interface {
 	error
 	MissingKey()

@@ -25,7 +25,7 @@ const RoutesFile = "routes.snapshot"
 
 const lockFile = "lock"
 
-// This file keeps the node from applying its route file over the restored table. Package table reads it.
+// This file keeps the node from applying its route file over the restored table. Package routes reads it.
 const (
 	sourceFile     = "source.json"
 	restoredSource = `{"restored":true}`

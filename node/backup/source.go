@@ -23,7 +23,7 @@ type Keyring interface {
 }
 
 // A Loader loads the snapshot of a state into an empty replica, with the decoder that a starting node uses. It returns
-// states.ErrUnknown if it has no decoder for the state.
+// saved.ErrUnknown if it has no decoder for the state.
 type Loader func(state string, snapshot []byte) error
 
 // Source makes backups at a running node. It is safe for concurrent use.

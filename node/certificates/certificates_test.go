@@ -177,19 +177,19 @@ func TestAWildcardReplacesAnExpiredCertificate(t *testing.T) {
 	}
 }
 
-// keyring stands for the gossip keys. It makes files unreadable if it has a key.
-type keyring struct{ key string }
+// fakeKeyring stands for the gossip keys. It makes files unreadable if it has a key.
+type fakeKeyring struct{ key string }
 
-func (k *keyring) PrimaryKey() string { return k.key }
+func (k *fakeKeyring) PrimaryKey() string { return k.key }
 
-func (k *keyring) Seal(data []byte) []byte {
+func (k *fakeKeyring) Seal(data []byte) []byte {
 	if k.key == "" {
 		return data
 	}
 	return append([]byte(k.key+":"), flipped(data)...)
 }
 
-func (k *keyring) Unseal(file []byte) ([]byte, error) {
+func (k *fakeKeyring) Unseal(file []byte) ([]byte, error) {
 	sealed, ok := bytes.CutPrefix(file, []byte(k.key+":"))
 	switch {
 	case k.key == "":
@@ -209,14 +209,14 @@ func flipped(data []byte) []byte {
 }
 
 // open returns an Automatic for shop.example whose authority is never asked.
-func open(t *testing.T, dir string, keys *keyring) *Automatic {
+func open(t *testing.T, dir string, keys *fakeKeyring) *Automatic {
 	t.Helper()
 	a, _ := openWithDir(t, dir, keys)
 	return a
 }
 
 // openWithDir also returns the data directory, which has to be closed before a restart.
-func openWithDir(t *testing.T, dir string, keys *keyring) (*Automatic, *datadir.Dir) {
+func openWithDir(t *testing.T, dir string, keys *fakeKeyring) (*Automatic, *datadir.Dir) {
 	t.Helper()
 	d, err := datadir.Open(dir, zerolog.Nop())
 	if err != nil {
@@ -238,7 +238,7 @@ func openWithDir(t *testing.T, dir string, keys *keyring) (*Automatic, *datadir.
 
 func TestChallengesAreAnsweredByAnyNode(t *testing.T) {
 	t.Parallel()
-	ordering, other := open(t, t.TempDir(), new(keyring)), open(t, t.TempDir(), new(keyring))
+	ordering, other := open(t, t.TempDir(), new(fakeKeyring)), open(t, t.TempDir(), new(fakeKeyring))
 	asked := 0
 	ask := func(to *Automatic) func(context.Context, string) string {
 		return func(_ context.Context, question string) string {
@@ -287,7 +287,7 @@ func TestCertificatesSurviveARestartWithTheSameGossipKey(t *testing.T) {
 		"a rotated key":         {"a", "b", "b", true},
 		"a key that is unknown": {"a", "a", "b", false},
 	} {
-		dir, keys := t.TempDir(), &keyring{tt.before}
+		dir, keys := t.TempDir(), &fakeKeyring{tt.before}
 		first, firstDir := openWithDir(t, dir, keys)
 		first.store.Succeed("a", "shop.example", selfSigned(t, "shop.example"))
 		first.file.SaveOrRetry()
@@ -303,7 +303,7 @@ func TestCertificatesSurviveARestartWithTheSameGossipKey(t *testing.T) {
 			t.Errorf("%s: the key is readable: %v", name, open)
 		}
 		firstDir.Close()
-		if second := open(t, dir, &keyring{tt.after}); (second.Certificate("shop.example") != nil) != tt.want {
+		if second := open(t, dir, &fakeKeyring{tt.after}); (second.Certificate("shop.example") != nil) != tt.want {
 			t.Errorf("%s: the certificate is there: %v", name, !tt.want)
 		}
 	}
@@ -320,7 +320,7 @@ func TestADamagedFileStopsNoNode(t *testing.T) {
 		if err := damage(filepath.Join(dir, stateFile)); err != nil {
 			t.Fatal(err)
 		}
-		a := open(t, dir, &keyring{"a"})
+		a := open(t, dir, &fakeKeyring{"a"})
 		if _, err := os.Stat(filepath.Join(dir, stateFile+".unrecovered.damaged")); err != nil {
 			t.Errorf("%s: it is not set aside: %v", name, err)
 		}
@@ -337,11 +337,11 @@ func TestADamagedCertificateIsOrderedAnew(t *testing.T) {
 	damaged.Chain = strings.Replace(good.Chain, "M", "N", 1)
 	for c, want := range map[issuance.Certificate]int{good: 0, damaged: 1} {
 		dir := t.TempDir()
-		first, firstDir := openWithDir(t, dir, new(keyring))
+		first, firstDir := openWithDir(t, dir, new(fakeKeyring))
 		first.store.Succeed("a", "shop.example", c)
 		first.file.SaveOrRetry()
 		firstDir.Close()
-		second := open(t, dir, new(keyring))
+		second := open(t, dir, new(fakeKeyring))
 		if due, _ := second.store.Plan(time.Now(), second.view, second.wanted()); len(due) != want {
 			t.Errorf("due are %v, want %d", due, want)
 		}
@@ -356,7 +356,7 @@ func TestCertificatesAreSavedWhenAFullDiskHasRoomAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		a := open(t, dir, new(keyring))
+		a := open(t, dir, new(fakeKeyring))
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		go a.file.Run(ctx)
@@ -374,7 +374,7 @@ func TestCertificatesAreSavedWhenAFullDiskHasRoomAgain(t *testing.T) {
 
 func TestStatus(t *testing.T) {
 	t.Parallel()
-	a := open(t, t.TempDir(), new(keyring))
+	a := open(t, t.TempDir(), new(fakeKeyring))
 	got := a.Status()
 	if got.Missing != 2 || got.Valid != 0 || !got.Local || len(got.Lacking) != 2 {
 		t.Fatalf("got %+v", got)

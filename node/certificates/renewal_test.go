@@ -101,7 +101,7 @@ func (m *renewingMesh) start(name string) {
 	if m.prepare != nil {
 		m.prepare(a)
 	}
-	a.Open(dir, &keyring{})
+	a.Open(dir, &fakeKeyring{})
 	a.Connect(Mesh{Nodes: m.nodes, Absent: m.absent, Ready: func() bool { return true }, Push: m.gossip})
 	m.change(func() { m.running[name] = a })
 	m.gossip()

@@ -17,7 +17,7 @@ import (
 func TestAReplacementIsSavedBeforeItBegins(t *testing.T) {
 	t.Parallel()
 	dir, oldAccount := filepath.Join(t.TempDir(), "data"), accountKey(t)
-	a, data := openWithDir(t, dir, new(keyring))
+	a, data := openWithDir(t, dir, new(fakeKeyring))
 	a.store.SetAccount(oldAccount)
 	a.store.Succeed("a", "shop.example", selfSigned(t, "shop.example"))
 	replaceAfterRename := func(from, to string) error {
@@ -40,7 +40,7 @@ func TestAReplacementIsSavedBeforeItBegins(t *testing.T) {
 		t.Fatal(err)
 	}
 	data.Close()
-	restarted := open(t, dir, new(keyring))
+	restarted := open(t, dir, new(fakeKeyring))
 	if _, listed := restarted.store.ReplacedCertificates()["shop.example"]; !listed || restarted.store.Account() == oldAccount {
 		t.Error("the replacement is forgotten after a restart")
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	sealed "github.com/meshgw/meshgw/gossip/keyring"
+	"github.com/meshgw/meshgw/gossip/keyring"
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/certificates/issuance"
@@ -25,7 +25,7 @@ func newFile(store *issuance.Store) *saved.File {
 		Snapshot: store.Snapshot,
 		Merge:    store.Restore,
 		Records:  store,
-		SameKey:  sealed.SameKey,
+		SameKey:  keyring.SameKey,
 	})
 	store.Watch(file.Changed)
 	return file
@@ -109,12 +109,12 @@ func (k *fileKeys) Seal(data []byte) []byte {
 	if !k.isUsed {
 		return data
 	}
-	return sealed.Seal(k.keys[0], data)
+	return keyring.Seal(k.keys[0], data)
 }
 
 // Unseal implements Keyring.
 func (k *fileKeys) Unseal(file []byte) ([]byte, error) {
-	data, err := sealed.Open(k.keys, file)
+	data, err := keyring.Open(k.keys, file)
 	k.isUsed = k.isUsed || (err == nil && len(data) != len(file))
 	return data, err
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	sealed "github.com/meshgw/meshgw/gossip/keyring"
+	"github.com/meshgw/meshgw/gossip/keyring"
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/certificates/issuance"
@@ -95,8 +95,8 @@ func keysOf(letters ...string) (keys gossipKeys) {
 }
 
 func (k *gossipKeys) PrimaryKey() string                 { return string((*k)[0]) }
-func (k *gossipKeys) Seal(data []byte) []byte            { return sealed.Seal((*k)[0], data) }
-func (k *gossipKeys) Unseal(file []byte) ([]byte, error) { return sealed.Open(*k, file) }
+func (k *gossipKeys) Seal(data []byte) []byte            { return keyring.Seal((*k)[0], data) }
+func (k *gossipKeys) Unseal(file []byte) ([]byte, error) { return keyring.Open(*k, file) }
 
 func storedCertificate(until time.Time) issuance.Certificate {
 	return issuance.Certificate{Chain: strings.Repeat("x", 300), Key: "key", Life: issuance.Life{Until: until}}

@@ -13,7 +13,7 @@ import (
 	"github.com/meshgw/meshgw/node/settings"
 )
 
-// Files of an enrolled node in its data directory. config.MeshTLS names its TLS files.
+// Files of an enrolled node in its data directory. settings.MeshTLS names its TLS files.
 const (
 	StateFile      = "enrollment.snapshot"
 	decryptionFile = "mesh-hpke-key.pem"

@@ -18,7 +18,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/pemfile"
-	config "github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // A machine joins over TLS 1.3 on the gossip port of the inviting node. It checks that node's key against the
@@ -252,17 +252,17 @@ func (n *Node) respond(a applicant, from string) joinResponse {
 }
 
 func (n *Node) readApplicant(c net.Conn) (secure *tls.Conn, a applicant, err error) {
-	settings, err := n.identity.tlsConfig()
+	tlsConfig, err := n.identity.tlsConfig()
 	if err != nil {
 		return nil, a, err
 	}
 	_ = c.SetDeadline(time.Now().Add(dialTimeout))
-	secure = tls.Server(c, settings)
+	secure = tls.Server(c, tlsConfig)
 	if err := json.NewDecoder(io.LimitReader(secure, maxRequest)).Decode(&a); err != nil {
 		return nil, a, err
 	}
 	a.signingKey = secure.ConnectionState().PeerCertificates[0].RawSubjectPublicKeyInfo
-	if config.CheckNodeName(a.Name) != nil {
+	if settings.CheckNodeName(a.Name) != nil {
 		return nil, a, errors.New("the node name is invalid")
 	}
 	return secure, a, nil

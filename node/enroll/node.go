@@ -42,7 +42,7 @@ type Mesh interface {
 	ReloadKeys() error
 }
 
-// Certificates are the mesh certificates in use. credentials.MeshTLS implements the interface.
+// Certificates are the mesh certificates in use. keystore.MeshTLS implements the interface.
 type Certificates interface {
 	Certificates() (own *x509.Certificate, roots []*x509.Certificate)
 	Reload() error

@@ -5,7 +5,8 @@
 // replicates that usage, and the secret with which keys are hashed (secret.go).
 //
 // region.go divides requests between the engine of the mesh and the engine of the node's region. members.go gives
-// both engines their members, and datagrams.go connects them and package relay to gossip.
+// both engines their members, and datagrams.go connects them to gossip. relay.go carries datagrams around a broken
+// link between two regions.
 //
 // ledger.go counts monthly quotas in the ledger of package books, and opening.go exchanges these counts with older
 // releases.

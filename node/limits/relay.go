@@ -1,11 +1,3 @@
-// Package relay carries the limiter's datagrams around a broken link between two regions, through a node of a third
-// region.
-//
-// Gossip works around such a link, so no node fails and no key gets a new home. A node that is cut off from a peer
-// therefore sends probes through a third node, and the peer answers them the same way. Both use that path for as long
-// as probes or answers arrive on it. Nothing is sent while the mesh is healthy.
-//
-// The package uses no clock and no socket.
 package limits
 
 import (
@@ -17,6 +9,15 @@ import (
 	"github.com/meshgw/meshgw/quota"
 )
 
+// This file carries the limiter's datagrams around a broken link between two regions, through a node of a third
+// region.
+//
+// Gossip works around such a link, so no node fails and no key gets a new home. A node that is cut off from a peer
+// therefore sends probes through a third node, and the peer answers them the same way. Both use that path for as long
+// as probes or answers arrive on it. Nothing is sent while the mesh is healthy.
+//
+// It uses no clock and no socket.
+
 const (
 	probeInterval = 500 * time.Millisecond
 	// After staleAfter without a sign of life, probes try other paths. The old path is still used meanwhile.
@@ -27,7 +28,7 @@ const (
 	sameDistance = 50 * time.Millisecond
 )
 
-// A Peer is another live node that understands the datagrams of this package.
+// A relayPeer is another live node that understands the datagrams of this package.
 type relayPeer struct {
 	ID     quota.NodeID
 	Region string
@@ -35,7 +36,7 @@ type relayPeer struct {
 	CutOff bool // this node cannot reach it directly
 }
 
-// A Router has the paths of one node, and relays for other nodes. It is not safe for concurrent use.
+// A relayRouter has the paths of one node, and relays for other nodes. It is not safe for concurrent use.
 type relayRouter struct {
 	self quota.NodeID
 	send func(to quota.NodeID, datagram []byte)
@@ -53,7 +54,7 @@ type path struct {
 
 func (p path) wasHeardWithin(now, d time.Duration) bool { return p.via != 0 && now-p.heardAt < d }
 
-// NewRouter returns a Router without paths. send must pass a datagram to Receive at another node, and must not keep it.
+// newRelayRouter returns a router without paths. send must pass a datagram to Receive at another node, and must not keep it.
 func newRelayRouter(self quota.NodeID, send func(to quota.NodeID, datagram []byte)) *relayRouter {
 	return &relayRouter{self: self, send: send, paths: map[quota.NodeID]path{}}
 }
@@ -110,7 +111,7 @@ func (r *relayRouter) candidates(region string, target relayPeer, peers []relayP
 	return relays
 }
 
-// Receive processes a datagram of another Router. It returns the data that a peer has passed to Send, if there is any.
+// Receive processes a datagram of another router. It returns the data that a peer has passed to Send, if there is any.
 func (r *relayRouter) Receive(now time.Duration, datagram []byte) (data []byte, err error) {
 	h, data, err := decode(datagram)
 	switch {

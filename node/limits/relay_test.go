@@ -17,8 +17,8 @@ const (
 	ap1
 )
 
-// network delivers datagrams at once, except between eu and ap.
-type relayNetwork struct {
+// threeRegions delivers datagrams at once, except between eu and ap.
+type threeRegions struct {
 	now      time.Duration
 	peers    []relayPeer // as eu1 sees them
 	routers  map[quota.NodeID]*relayRouter
@@ -26,10 +26,10 @@ type relayNetwork struct {
 	sent     int
 }
 
-func newNetwork(t *testing.T) *relayNetwork {
+func newThreeRegions(t *testing.T) *threeRegions {
 	t.Helper()
 	regions := map[quota.NodeID]string{eu1: "eu", eu2: "eu", us1: "us", us2: "us", ap1: "ap"}
-	n := &relayNetwork{routers: map[quota.NodeID]*relayRouter{}, received: map[quota.NodeID]string{}}
+	n := &threeRegions{routers: map[quota.NodeID]*relayRouter{}, received: map[quota.NodeID]string{}}
 	for id, region := range regions {
 		n.routers[id] = newRelayRouter(id, func(to quota.NodeID, datagram []byte) {
 			n.sent++
@@ -50,7 +50,7 @@ func newNetwork(t *testing.T) *relayNetwork {
 }
 
 // pass lets eu1 probe for some time, and reports whether it has had a path to ap1 after every step.
-func (n *relayNetwork) pass(d time.Duration) (hadPath bool) {
+func (n *threeRegions) pass(d time.Duration) (hadPath bool) {
 	hadPath = true
 	for end := n.now + d; n.now < end; {
 		n.now += 250 * time.Millisecond
@@ -61,7 +61,7 @@ func (n *relayNetwork) pass(d time.Duration) (hadPath bool) {
 }
 
 func TestBothEndsUseThePathThatOneEndHasFound(t *testing.T) {
-	n := newNetwork(t)
+	n := newThreeRegions(t)
 	n.pass(time.Second)
 	n.routers[eu1].Send(n.now, ap1, []byte("report"))
 	n.routers[ap1].Send(n.now, eu1, []byte("grant"))
@@ -72,7 +72,7 @@ func TestBothEndsUseThePathThatOneEndHasFound(t *testing.T) {
 
 func TestAPathSurvivesTheLossOfOneRelayAndEndsWithTheLast(t *testing.T) {
 	for _, lost := range []quota.NodeID{us1, us2} {
-		n := newNetwork(t)
+		n := newThreeRegions(t)
 		n.pass(time.Second)
 		delete(n.routers, lost)
 		if !n.pass(10 * time.Second) {
@@ -88,7 +88,7 @@ func TestAPathSurvivesTheLossOfOneRelayAndEndsWithTheLast(t *testing.T) {
 }
 
 func TestNothingIsSentOnceTheLinkWorksAgain(t *testing.T) {
-	n := newNetwork(t)
+	n := newThreeRegions(t)
 	n.pass(time.Second)
 	for i := range n.peers {
 		n.peers[i].CutOff = false
@@ -111,7 +111,7 @@ func TestInvalidDatagramsAreRejected(t *testing.T) {
 	probe := header{kind: kindProbe, from: ap1, via: us1, to: eu1}.append(nil)
 	unknownKind := header{kind: kindAnswer + 1, from: ap1, via: us1, to: eu1}.append(nil)
 	for _, datagram := range [][]byte{nil, probe[:headerSize-1], unknownKind} {
-		n := newNetwork(t)
+		n := newThreeRegions(t)
 		if _, err := n.routers[eu1].Receive(0, datagram); err == nil || n.sent > 0 {
 			t.Errorf("%x: the error is %v, and %d datagrams were sent", datagram, err, n.sent)
 		}

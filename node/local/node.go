@@ -16,7 +16,7 @@ import (
 // data directory.
 type Node struct {
 	Config   settings.Config                 // the settings with which the node has started
-	Live     atomic.Pointer[settings.Config] // the newest settings; only the live settings of config.Setting are read from it
+	Live     atomic.Pointer[settings.Config] // the newest settings; only the live settings of settings.Setting are read from it
 	Build    string                          // the version of the program
 	Log      zerolog.Logger                  // for events
 	Started  time.Time

@@ -1,5 +1,3 @@
-// Package distance measures the round-trip time to each region, by pinging a few of its nodes. Failover uses these
-// times to find the nearest region.
 package regions
 
 import (
@@ -15,6 +13,9 @@ import (
 
 	"github.com/meshgw/meshgw/internal/loop"
 )
+
+// This file measures the round-trip time to each region, by pinging a few of its nodes. Failover uses these times to
+// find the nearest region.
 
 const (
 	nodesPerRegion = 3

@@ -1,5 +1,3 @@
-// Package links finds the regions that could not take over in an outage, so that a closed port is found before a
-// failover needs it. It asks the data plane's link monitor about a few gateways of each region.
 package regions
 
 import (
@@ -19,20 +17,23 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
+// This file finds the regions that could not take over in an outage, so that a closed port is found before a failover
+// needs it. It asks the data plane's link monitor about a few gateways of each region.
+
 const (
 	interval = 30 * time.Second
 	timeout  = 3 * time.Second // enough for a handshake with a gateway far away
 	maxTried = 3               // per region; one that answers is enough
 )
 
-// Node is a live node.
+// LinkedNode is a live node.
 type LinkedNode struct {
 	Name   string
 	Region string
 	Link   string // address of its mesh link; empty if it has none
 }
 
-// Config says what to test.
+// LinksConfig says what to test.
 type LinksConfig struct {
 	Region  string // the region of this node
 	Enabled bool   // this node has a mesh link
@@ -53,7 +54,7 @@ type Links struct {
 	closed atomic.Pointer[map[string]doctor.ClosedRegion] // result of the last test
 }
 
-// New returns links that Run tests.
+// NewLinks returns links that Run tests.
 func NewLinks(cfg LinksConfig, log zerolog.Logger) *Links {
 	return &Links{cfg: cfg, log: log}
 }

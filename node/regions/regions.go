@@ -1,5 +1,3 @@
-// Package regions finds the places where a route table names a region that no node belongs to. Such a name is
-// usually a typo, or the nodes were started without --region.
 package regions
 
 import (
@@ -10,6 +8,9 @@ import (
 
 	"github.com/meshgw/meshgw/routetable"
 )
+
+// This file finds the places where a route table names a region that no node belongs to. Such a name is usually a
+// typo, or the nodes were started without --region.
 
 // Known has the regions in which the mesh has nodes.
 type Known map[string]struct{}

@@ -1,10 +1,11 @@
-// Package pending attaches a code of api.Pending to an error, so that the error's wording is free to change.
 package routes
 
 import (
 	"errors"
 	"fmt"
 )
+
+// This file attaches a code of api.Pending to an error, so that the error's wording is free to change.
 
 // codedError is an error with a value of api.Pending.Code.
 type codedError struct {
@@ -14,12 +15,12 @@ type codedError struct {
 
 func (e codedError) Unwrap() error { return e.error }
 
-// Errorf is like fmt.Errorf, but gives the error a code.
+// PendingErrorf is like fmt.Errorf, but gives the error a code.
 func PendingErrorf(code, format string, args ...any) error {
 	return codedError{fmt.Errorf(format, args...), code}
 }
 
-// Code returns the code of err, or an empty string if it has none.
+// PendingCode returns the code of err, or an empty string if it has none.
 func PendingCode(err error) string {
 	coded, _ := errors.AsType[codedError](err)
 	return coded.code

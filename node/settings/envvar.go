@@ -1,9 +1,8 @@
-// Package envvar reads the values of environment variables.
 package settings
 
 import "strings"
 
-// Bare returns a value as its author meant it. "docker run --env-file" keeps the quotes around a value, and the line
+// BareValue returns a value as its author meant it. "docker run --env-file" keeps the quotes around a value, and the line
 // ends of Windows.
 func BareValue(value string) string {
 	value = strings.TrimRight(value, "\r")

@@ -11,5 +11,5 @@
 // round.go interprets their answers.
 //
 // datastate.go computes the node's data state, which decides what the node serves. outdated.go follows the gossip key,
-// and damage.go recovers the damaged files.
+// and damage.go recovers the damaged files. establish.go gives a young mesh its ID.
 package startup

@@ -1,4 +1,3 @@
-// Package establish gives a young mesh its ID, once the mesh has data to lose or has lasted for a while.
 package startup
 
 import (
@@ -9,6 +8,8 @@ import (
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
 )
 
+// This file gives a young mesh its ID, once the mesh has data to lose or has lasted for a while.
+
 const (
 	// after is how long a mesh must have had two members to be established without a tenant or a secret.
 	after = 10 * time.Minute
@@ -18,7 +19,7 @@ const (
 	compareTimeout = 5 * time.Second
 )
 
-// Config is what a Watcher needs from its node.
+// IDConfig is what an IDWatcher needs from its node.
 type IDConfig struct {
 	Record *meshrecord.Record
 
@@ -32,13 +33,13 @@ type IDConfig struct {
 	Compare func(context.Context)
 }
 
-// A Watcher waits until the mesh is established.
+// A IDWatcher waits until the mesh is established.
 type IDWatcher struct {
 	cfg     IDConfig
 	changed chan struct{}
 }
 
-// New returns a Watcher, which does nothing before Run.
+// NewIDWatcher returns an IDWatcher, which does nothing before Run.
 func NewIDWatcher(cfg IDConfig) *IDWatcher {
 	return &IDWatcher{cfg: cfg, changed: make(chan struct{}, 1)}
 }

@@ -25,7 +25,7 @@ type tableGoal struct {
 	isAnswered bool
 
 	known         chan struct{} // closed once the table of the mesh is here, or it is certain that there is none
-	late          chan struct{} // closed after table.StartTimeout without a result
+	late          chan struct{} // closed after routes.StartTimeout without a result
 	synced        atomic.Bool   // the table has been compared with that of a peer
 	pendingReason atomic.Pointer[string]
 

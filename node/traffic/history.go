@@ -18,7 +18,7 @@ const (
 	MaxRoutes = 2000 // requests of further routes are only part of the total
 )
 
-// History is safe for concurrent use. Create it with New.
+// History is safe for concurrent use. Create it with NewHistory.
 type History struct {
 	mu     sync.Mutex // guards the rest
 	first  int64      // step of the first count
@@ -27,7 +27,7 @@ type History struct {
 	routes map[string]*series
 }
 
-// New returns an empty History.
+// NewHistory returns an empty History.
 func NewHistory() *History { return &History{routes: map[string]*series{}} }
 
 // series is a ring buffer: the point of a step is at the number of the step modulo Steps.

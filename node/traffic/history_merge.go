@@ -7,7 +7,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 )
 
-// Merge adds the histories of several nodes. Steps begin at the same times on all nodes, as far
+// MergeHistories adds the histories of several nodes. Steps begin at the same times on all nodes, as far
 // as their clocks agree. p99 and CPU are the highest of any node.
 func MergeHistories(now time.Time, nodes []api.TrafficHistory) api.TrafficHistory {
 	last := stepOf(now)

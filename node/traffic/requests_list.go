@@ -1,5 +1,3 @@
-// Package requests searches the records of recent requests, on one node or on all nodes. list.go lists the requests that
-// match a filter, and rejected.go counts whom the limits reject.
 package traffic
 
 import (
@@ -16,11 +14,11 @@ import (
 	"github.com/meshgw/meshgw/node/settings"
 )
 
-// Service is called by other nodes and answered by Lister.Serve. It takes an api.RequestFilter as JSON, and returns an
+// RequestService is called by other nodes and answered by RequestLister.Serve. It takes an api.RequestFilter as JSON, and returns an
 // api.RequestList.
 const RequestService = "requests"
 
-// Lister searches the records of a node.
+// RequestLister searches the records of a node.
 type RequestLister struct {
 	Node    settings.Identity
 	Started time.Time
@@ -73,7 +71,7 @@ func cutOff(list *api.RequestList, limit int) {
 	}
 }
 
-// Serve answers calls of Service.
+// Serve answers calls of RequestService.
 func (l RequestLister) Serve(request []byte) ([]byte, error) {
 	var f api.RequestFilter
 	if err := json.Unmarshal(request, &f); err != nil {
@@ -86,7 +84,7 @@ func (l RequestLister) Serve(request []byte) ([]byte, error) {
 	return json.Marshal(l.search(q))
 }
 
-func (l RequestLister) search(q *requestsQuery) api.RequestList {
+func (l RequestLister) search(q *requestMatcher) api.RequestList {
 	now := l.Now()
 	since := time.Unix(0, 0)
 	if q.Since > 0 {
@@ -152,8 +150,8 @@ func Describe(node settings.Identity, r *telemetry.Record) api.RequestRecord {
 		GRPCStatus:    r.GRPCStatus,
 		BytesIn:       r.In,
 		BytesOut:      r.Out,
-		DurationMS:    requestsInMilliseconds(r.Took),
-		LimitWaitMS:   requestsInMilliseconds(r.LimitWait),
+		DurationMS:    inMilliseconds(r.Took),
+		LimitWaitMS:   inMilliseconds(r.LimitWait),
 	}
 	for _, a := range r.Attempts {
 		s.Attempts = append(s.Attempts, api.RequestAttempt{
@@ -161,11 +159,9 @@ func Describe(node settings.Identity, r *telemetry.Record) api.RequestRecord {
 			Region:     a.Region,
 			Outcome:    a.Outcome,
 			Status:     a.Status,
-			AfterMS:    requestsInMilliseconds(a.After),
-			DurationMS: requestsInMilliseconds(a.Took),
+			AfterMS:    inMilliseconds(a.After),
+			DurationMS: inMilliseconds(a.Took),
 		})
 	}
 	return s
 }
-
-func requestsInMilliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

@@ -11,8 +11,8 @@ import (
 	"github.com/meshgw/meshgw/internal/telemetry"
 )
 
-// query is a valid filter.
-type requestsQuery struct {
+// requestMatcher is a valid filter.
+type requestMatcher struct {
 	api.RequestFilter
 	network              netip.Prefix // invalid if any client matches
 	minStatus, maxStatus int          // zero if any status matches
@@ -20,8 +20,8 @@ type requestsQuery struct {
 }
 
 // compile checks a filter. Errors are *api.Problem.
-func compile(f api.RequestFilter) (*requestsQuery, error) {
-	q := &requestsQuery{RequestFilter: f}
+func compile(f api.RequestFilter) (*requestMatcher, error) {
+	q := &requestMatcher{RequestFilter: f}
 	q.Limit = cmp.Or(f.Limit, api.DefaultListedRequests)
 	switch {
 	case q.Limit < 1 || q.Limit > api.MaxListedRequests:
@@ -40,7 +40,7 @@ func compile(f api.RequestFilter) (*requestsQuery, error) {
 	return q, nil
 }
 
-func (q *requestsQuery) parseStatus(text string) bool {
+func (q *requestMatcher) parseStatus(text string) bool {
 	if text == "failed" {
 		q.onlyFailed = true
 		return true
@@ -58,7 +58,7 @@ func (q *requestsQuery) parseStatus(text string) bool {
 	return err == nil && status >= 100 && status <= 999
 }
 
-func (q *requestsQuery) parseClient(text string) bool {
+func (q *requestMatcher) parseClient(text string) bool {
 	if ip, err := netip.ParseAddr(text); err == nil {
 		q.network = netip.PrefixFrom(ip.Unmap(), ip.Unmap().BitLen())
 	} else {
@@ -67,10 +67,10 @@ func (q *requestsQuery) parseClient(text string) bool {
 	return q.network.IsValid()
 }
 
-func (q *requestsQuery) wantsRegion(region string) bool { return q.Region == "" || q.Region == region }
+func (q *requestMatcher) wantsRegion(region string) bool { return q.Region == "" || q.Region == region }
 
 // matches leaves out requests from other gateways, because the node of the client lists them.
-func (q *requestsQuery) matches(s *telemetry.Summary) bool {
+func (q *requestMatcher) matches(s *telemetry.Summary) bool {
 	differs := func(wanted string, got []byte) bool { return wanted != "" && wanted != string(got) }
 	switch {
 	case s.Forwarded, s.Took < q.SlowerThan, q.onlyFailed && !s.Failed:

@@ -1,5 +1,3 @@
-// Package traffic reports the current request rates and the history of the last hour, for one node or
-// for the whole mesh.
 package traffic
 
 import (

@@ -1,4 +1,4 @@
-// Package spec is the configuration of the key cache.
+// Package cachespec is the configuration of the key cache.
 package cachespec
 
 import (

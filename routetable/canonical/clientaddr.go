@@ -1,4 +1,3 @@
-// Package clientaddr defines the address of a client that a trusted proxy has reported in an unreadable form.
 package canonical
 
 import (
@@ -6,11 +5,11 @@ import (
 	"slices"
 )
 
-// Unknown returns the address of an unknown client, which is "::". It is not the zero netip.Addr, because the link header
+// UnknownClient returns the address of an unknown client, which is "::". It is not the zero netip.Addr, because the link header
 // would omit that, and the next node would take the sending gateway for the client.
 func UnknownClient() netip.Addr { return netip.IPv6Unspecified() }
 
-// IsIn reports whether a client is in one of the networks. An unknown client is in none, not even in ::/0.
+// IsClientIn reports whether a client is in one of the networks. An unknown client is in none, not even in ::/0.
 func IsClientIn(networks []netip.Prefix, client netip.Addr) bool {
 	return client != UnknownClient() &&
 		slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(client) })

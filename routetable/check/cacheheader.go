@@ -1,5 +1,3 @@
-// Package cacheheader names the response headers that control caches. It has no dependencies, so that the validation of
-// routes and the data plane can share it.
 package check
 
 import "bytes"

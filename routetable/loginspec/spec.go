@@ -1,4 +1,4 @@
-// Package spec is the configuration of the authentication methods login and introspect.
+// Package loginspec is the configuration of the authentication methods login and introspect.
 package loginspec
 
 import (

@@ -3,4 +3,6 @@
 // choice.
 //
 // It does not know what a route does. The type parameter R is the caller's type for a route.
+//
+// PathSearch helps validation to decide whether two routes can compete for a request.
 package match

@@ -50,7 +50,7 @@ func (a *Audit[R]) interceptor(r *Request, winner, protected *Match[R]) *Match[R
 	return nil
 }
 
-// find is like pathsearch.Search.Find. It tries the literal paths first, which usually saves the search.
+// find is like PathSearch.Find. It tries the literal paths first, which usually saves the search.
 func (a *Audit[R]) find(required, forbidden []paths) (path string, isCertain bool) {
 	for _, p := range required {
 		if p.regex != nil {

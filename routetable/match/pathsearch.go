@@ -1,7 +1,3 @@
-// Package pathsearch finds a path that matches some regular expressions and does not match others. Validation uses it
-// to decide whether two routes can compete for a request.
-//
-// It runs the programs of all expressions side by side, and visits their combined states in breadth-first order.
 package match
 
 import (
@@ -10,11 +6,16 @@ import (
 	"slices"
 )
 
+// This file finds a path that matches some regular expressions and does not match others. Validation uses it to
+// decide whether two routes can compete for a request.
+//
+// It runs the programs of all expressions side by side, and visits their combined states in breadth-first order.
+
 // The number of combined states can be exponential, so the work is bounded. A step is one visit of an instruction.
 const (
 	// maxSteps bounds one search. Patterns of real configurations need a tenth of that.
 	maxSteps = 1 << 20
-	// maxTotalSteps bounds all work of a Search, to a fraction of a second.
+	// maxTotalSteps bounds all work of a PathSearch, to a fraction of a second.
 	maxTotalSteps = 1 << 24
 )
 
@@ -28,7 +29,7 @@ const (
 	dotSegments = `.*/\.\.?(?:/.*)?`
 )
 
-// Search runs searches within a shared bound on their work. The zero value is ready to use. It is not safe for
+// PathSearch runs searches within a shared bound on their work. The zero value is ready to use. It is not safe for
 // concurrent use.
 type PathSearch struct {
 	steps    int
@@ -110,7 +111,7 @@ func (s state) last() rune {
 	return rune(s.path[len(s.path)-1])
 }
 
-// explore searches from start until the Search has made limit steps.
+// explore searches from start until the PathSearch has made limit steps.
 func (p *product) explore(start state, limit int) (path string, isCertain bool) {
 	characters := p.distinctCharacters()
 	seen := map[string]bool{}

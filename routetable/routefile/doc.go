@@ -4,7 +4,7 @@
 // parse YAML and JSON into the same kind of tree, and decode.go fills the Spec from it.
 // In between, shortforms.go and rate.go turn short forms into the forms that tables store.
 // Every error has a line and column. include.go finds included files, expand.go replaces
-// environment variables, and encode.go writes files.
+// environment variables, and encode.go writes files. exportmarks.go detects an export that was cut off.
 //
 // The package does not open files itself; see FileReader.
 package routefile

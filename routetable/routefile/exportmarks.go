@@ -1,5 +1,3 @@
-// Package exportmarks marks the beginning and the end of a YAML export with comments. YAML that is cut off is often
-// still valid, and could then restore a route without its authentication.
 package routefile
 
 import (
@@ -7,6 +5,9 @@ import (
 	"errors"
 	"slices"
 )
+
+// This file marks the beginning and the end of a YAML export with comments. YAML that is cut off is often still
+// valid, and could then restore a route without its authentication.
 
 // The marks cannot change, because exports outlive releases.
 const (
@@ -17,10 +18,10 @@ const (
 var errCutOff = errors.New(`the export is cut off, because its last line "` + end + `" is missing. ` +
 	`Use a whole export. If you have shortened the file on purpose, delete this line`)
 
-// Add returns doc between the marks. doc must end with a line break.
+// MarkExport returns doc between the marks. doc must end with a line break.
 func MarkExport(doc []byte) []byte { return slices.Concat([]byte(begin+"\n"), doc, []byte(end+"\n")) }
 
-// Check returns an error if an export begins in text and does not end. line is the number of the line that begins it.
+// CheckExportMarks returns an error if an export begins in text and does not end. line is the number of the line that begins it.
 func CheckExportMarks(text []byte) (line int, err error) {
 	if !bytes.Contains(text, []byte(begin)) {
 		return 0, nil

@@ -1,4 +1,4 @@
-// Package spec is the configuration of the keys files and accel_redirect.
+// Package staticfilesspec is the configuration of the keys files and accel_redirect.
 package staticfilesspec
 
 import (

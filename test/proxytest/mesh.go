@@ -92,7 +92,7 @@ func replicate(from, to *Gateway) error {
 	return nil
 }
 
-// meshView is the mesh as one node sees it. It implements filter.Mesh.
+// meshView is the mesh as one node sees it. It implements feature.Mesh.
 type meshView struct {
 	mesh *Mesh
 	node string

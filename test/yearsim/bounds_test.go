@@ -12,7 +12,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/metrics"
 	"github.com/meshgw/meshgw/internal/telemetry"
-	ban "github.com/meshgw/meshgw/node/bans"
+	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/certificates/issuance"
 	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/node/traffic"
@@ -57,7 +57,7 @@ func TestMemoryAtEachBoundAndAfterTheEnd(t *testing.T) {
 			}
 		}},
 		"bans": {20, func(m *mesh) {
-			for i := range ban.MaxBans {
+			for i := range bans.MaxBans {
 				m.ban(i, time.Hour)
 			}
 		}, func(m *mesh) { m.ban(0, time.Hour) }, func(m *mesh) {
@@ -178,7 +178,7 @@ func heap() int {
 
 func (m *mesh) ban(i int, d time.Duration) {
 	m.t.Helper()
-	if err := m.machines[0].bans.Put(m.now, ban.Ban{Prefix: mustPrefix(fmt.Sprintf("10.1.%d.%d", i>>8, i&255)), For: d, At: m.now}); err != nil {
+	if err := m.machines[0].bans.Put(m.now, bans.Ban{Prefix: mustPrefix(fmt.Sprintf("10.1.%d.%d", i>>8, i&255)), For: d, At: m.now}); err != nil {
 		m.t.Fatal(err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/metrics"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/state/datadir"
-	ban "github.com/meshgw/meshgw/node/bans"
+	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/certificates/issuance"
 	"github.com/meshgw/meshgw/node/health"
 	"github.com/meshgw/meshgw/node/limits"
@@ -37,21 +37,21 @@ type machine struct {
 
 	nodes        *roster.Roster
 	health       *health.State
-	bans         bans
+	bans         banState
 	usage        *limits.State
 	trials       *trial.Set
 	certificates *issuance.Store
 	routes       *replica.Store
 }
 
-// bans is a ban.List with the clock of the mesh.
-type bans struct {
-	*ban.List
+// banState is a bans.List with the clock of the mesh.
+type banState struct {
+	*bans.List
 	now func() time.Time
 }
 
-func (b bans) Delta(digest []byte) ([]byte, error) { return b.List.Delta(b.now(), digest) }
-func (b bans) Merge(data []byte) error             { return b.List.Merge(b.now(), data) }
+func (b banState) Delta(digest []byte) ([]byte, error) { return b.List.Delta(b.now(), digest) }
+func (b banState) Merge(data []byte) error             { return b.List.Merge(b.now(), data) }
 
 func (m *machine) states() map[string]state {
 	return map[string]state{
@@ -113,7 +113,7 @@ func (m *mesh) start(old *machine) *machine {
 	}
 	next.usage.SetQuotas([]*quota.Limit{m.quota})
 	next.nodes, next.health = roster.New(next.name, next.incarnation), health.New(next.name, next.incarnation, "eu")
-	next.bans = bans{ban.NewList(), clock}
+	next.bans = banState{bans.NewList(), clock}
 	next.trials = trial.NewSet(next.name, next.incarnation)
 	next.certificates = issuance.NewStore("https://ca.example", func() {})
 	next.routes = replica.NewStore(next.name)

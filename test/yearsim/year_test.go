@@ -12,7 +12,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	ban "github.com/meshgw/meshgw/node/bans"
+	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/certificates/issuance"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
@@ -78,7 +78,7 @@ func (m *mesh) day(day, users, flood int) (c cost) {
 		}
 		m.spread()
 		for i := range 20 {
-			b := ban.Ban{Prefix: mustPrefix(fmt.Sprintf("10.%d.%d.%d", day%256, step, i)), For: 5 * time.Hour, At: m.now}
+			b := bans.Ban{Prefix: mustPrefix(fmt.Sprintf("10.%d.%d.%d", day%256, step, i)), For: 5 * time.Hour, At: m.now}
 			if err := m.machines[i%3].bans.Put(m.now, b); err != nil {
 				m.t.Fatal(err)
 			}
@@ -163,7 +163,7 @@ func (m *mesh) cleanCertificates() {
 }
 
 func mustPrefix(text string) netip.Prefix {
-	p, err := ban.ParsePrefix(text)
+	p, err := bans.ParsePrefix(text)
 	if err != nil {
 		panic(err)
 	}

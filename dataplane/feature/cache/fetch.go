@@ -85,7 +85,7 @@ func (t *fetch) upstreamFields(client []message.Field) []message.Field {
 	return fields
 }
 
-// Response implements filter.Hook.
+// Response implements feature.Hook.
 func (t *fetch) Response(x *exchange.Exchange) *feature.Response {
 	t.lookedUp.ApplyTo(x)
 	own, as := t.receive(x)
@@ -109,7 +109,7 @@ func (t *fetch) Response(x *exchange.Exchange) *feature.Response {
 	return own
 }
 
-// Salvage implements filter.Salvager. It reads the rest of the body if other requests are waiting for it.
+// Salvage implements feature.Salvager. It reads the rest of the body if other requests are waiting for it.
 func (t *fetch) Salvage(x *exchange.Exchange) {
 	if t.fill != nil && t.fill.entry != nil && t.flight.isAwaited() {
 		x.Disconnect.WatchStream(time.Now()) // ends a read when the last of those requests has left
@@ -119,7 +119,7 @@ func (t *fetch) Salvage(x *exchange.Exchange) {
 	t.end()
 }
 
-// Finish implements filter.Hook.
+// Finish implements feature.Hook.
 func (t *fetch) Finish(x *exchange.Exchange, _ error) {
 	t.client.ApplyTo(x)
 	t.end()

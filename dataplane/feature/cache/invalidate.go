@@ -54,7 +54,7 @@ type invalidator struct {
 	ignoredQuery patterns
 }
 
-// Response implements filter.Hook.
+// Response implements feature.Hook.
 func (v *invalidator) Response(x *exchange.Exchange) *feature.Response {
 	if x.Result.Problem != nil || x.Attempt.Response.Status >= 400 {
 		return nil
@@ -90,7 +90,7 @@ func (v *invalidator) appendAddresses(all []address, u url) []address {
 	return append(all, u.address())
 }
 
-// Finish implements filter.Hook.
+// Finish implements feature.Hook.
 func (*invalidator) Finish(*exchange.Exchange, error) {}
 
 // resolve returns the URL that a reference leads to, if it is on the same host. An upstream must not be able to

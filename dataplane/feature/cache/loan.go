@@ -36,8 +36,8 @@ func (l *loan) end() {
 	}
 }
 
-// Response implements filter.Hook.
+// Response implements feature.Hook.
 func (*loan) Response(*exchange.Exchange) *feature.Response { return nil }
 
-// Finish implements filter.Hook.
+// Finish implements feature.Hook.
 func (l *loan) Finish(*exchange.Exchange, error) { l.end() }

@@ -67,7 +67,7 @@ type lookup struct {
 	since    uint64    // the number of removals that the store had made
 }
 
-// Request implements filter.Filter.
+// Request implements feature.Filter.
 func (r *route) Request(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 	if string(x.Method) != "GET" && !x.IsHead() {
 		if httpcache.IsSafe(x.Method) || x.GRPC {
@@ -195,7 +195,7 @@ func (r *route) count(x *exchange.Exchange, as result) {
 // bypassed is the hook of a request that the cache does not look up.
 type bypassed struct{}
 
-// Response implements filter.Hook.
+// Response implements feature.Hook.
 func (bypassed) Response(x *exchange.Exchange) *feature.Response {
 	if x.Result.Problem == nil {
 		x.Attempt.Response.Fields = appendStatus(x.Attempt.Response.Fields, "fwd=bypass")
@@ -203,5 +203,5 @@ func (bypassed) Response(x *exchange.Exchange) *feature.Response {
 	return nil
 }
 
-// Finish implements filter.Hook.
+// Finish implements feature.Hook.
 func (bypassed) Finish(*exchange.Exchange, error) {}

@@ -19,7 +19,7 @@ const maxTrialKeys = 16
 // uncachedRoute is the filter of a route that has a cache only in the other table of a trial.
 type uncachedRoute struct{ cache *cache }
 
-// Request implements filter.Filter.
+// Request implements feature.Filter.
 func (r uncachedRoute) Request(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 	if string(x.Method) == "GET" || x.IsHead() {
 		r.cache.markIfCached(x)

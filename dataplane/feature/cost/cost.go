@@ -46,7 +46,7 @@ func (l *limits) run(ctx context.Context) {
 	l.settling.Wait()
 }
 
-// Request implements filter.Filter.
+// Request implements feature.Filter.
 func (l *limits) Request(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 	if x.Upgrade != nil && slices.ContainsFunc(x.Route.CostLimits, enforcesTokens) {
 		x.Result.Reject(problem.Error{

@@ -57,7 +57,7 @@ func withoutAcceptEncoding(fields []message.Field) []message.Field {
 
 func isAcceptEncoding(name []byte) bool { return message.EqualFold(name, "accept-encoding") }
 
-// Response implements filter.Hook.
+// Response implements feature.Hook.
 func (m *meter) Response(x *exchange.Exchange) *feature.Response {
 	m.client.ApplyTo(x)
 	if x.Result.Problem != nil {
@@ -120,7 +120,7 @@ func mediaTypeOf(fields []message.Field) []byte {
 	return mediaType
 }
 
-// Finish implements filter.Hook.
+// Finish implements feature.Hook.
 func (m *meter) Finish(x *exchange.Exchange, err error) {
 	if !m.hasResponse && !m.hasFailed { // Response was not called
 		m.client.ApplyTo(x)

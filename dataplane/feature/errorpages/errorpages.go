@@ -32,7 +32,7 @@ func New(host *feature.Host) feature.Feature {
 // pages is the filter of all routes and the hook of all requests, since it has no state.
 type pages struct{ host *feature.Host }
 
-// Request implements filter.Filter.
+// Request implements feature.Filter.
 func (p *pages) Request(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 	if x.GRPC {
 		return nil, nil
@@ -40,10 +40,10 @@ func (p *pages) Request(x *exchange.Exchange) (*feature.Response, feature.Hook) 
 	return nil, p
 }
 
-// Finish implements filter.Hook.
+// Finish implements feature.Hook.
 func (*pages) Finish(*exchange.Exchange, error) {}
 
-// Response implements filter.Hook.
+// Response implements feature.Hook.
 func (p *pages) Response(x *exchange.Exchange) *feature.Response {
 	if x.Result.Problem != nil {
 		return nil

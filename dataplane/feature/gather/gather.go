@@ -35,7 +35,7 @@ type gatherer struct {
 	targets func(path []byte) ([]string, bool)
 }
 
-// Request implements filter.Filter.
+// Request implements feature.Filter.
 func (g *gatherer) Request(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 	responses, ok := g.fetch(x)
 	if !ok {

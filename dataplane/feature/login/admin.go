@@ -12,7 +12,7 @@ import (
 const maxUser = 1024
 
 // logOutUser is the call of the admin API. It waits until all nodes have ended the logins.
-func (f *feature) logOutUser(r *http.Request, caller string, decode func(any) error) (any, error) {
+func (f *logins) logOutUser(r *http.Request, caller string, decode func(any) error) (any, error) {
 	var ask api.LogoutRequest
 	if err := decode(&ask); err != nil {
 		return nil, err
@@ -60,13 +60,13 @@ func (f *feature) logOutUser(r *http.Request, caller string, decode func(any) er
 // otherwise forge a later login, or a TLS session with the certificate of any client.
 const logoutAllService = "logout-all"
 
-func (f *feature) serveLogoutAll(change []byte) ([]byte, error) {
+func (f *logins) serveLogoutAll(change []byte) ([]byte, error) {
 	retireErr := f.retireKeys()
 	answer, err := f.ended.serve(change)
 	return answer, cmp.Or(err, retireErr)
 }
 
-func (f *feature) retireKeys() error {
+func (f *logins) retireKeys() error {
 	f.cfg.RetireTicketKeys()
 	return f.keys.Retire()
 }

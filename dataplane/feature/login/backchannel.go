@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/internal/auth"
@@ -19,7 +19,7 @@ import (
 const maxLogoutBody = 2 * auth.MaxTokenSize
 
 // backchannel ends the logins that a provider's logout token names (OpenID Connect Back-Channel Logout).
-func (f *feature) backchannel(x *exchange.Exchange, methods []*method) *filter.Response {
+func (f *logins) backchannel(x *exchange.Exchange, methods []*method) *feature.Response {
 	if string(x.Method) != http.MethodPost {
 		return rejectMethod(x, "POST")
 	}
@@ -47,11 +47,11 @@ func (f *feature) backchannel(x *exchange.Exchange, methods []*method) *filter.R
 		})
 		return nil
 	}
-	return &filter.Response{Status: http.StatusOK, Fields: message.Append(nil, "cache-control", []byte("no-store"))}
+	return &feature.Response{Status: http.StatusOK, Fields: message.Append(nil, "cache-control", []byte("no-store"))}
 }
 
 // keysOfLogoutToken verifies a logout token, and returns the keys of the logins that it ends.
-func (f *feature) keysOfLogoutToken(methods []*method, raw string) ([]string, error) {
+func (f *logins) keysOfLogoutToken(methods []*method, raw string) ([]string, error) {
 	parts := strings.Split(raw, ".")
 	if len(parts) != 3 {
 		return nil, errors.New("expected a signed JWT in the form field logout_token")

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/internal/auth"
@@ -38,7 +38,7 @@ func (e answerError) Error() string { return e.reason }
 func stale(reason string) error { return answerError{http.StatusBadRequest, reason, true} }
 
 // callback completes a login. A stale attempt starts again, but only once, so that the redirects cannot go on forever.
-func (f *feature) callback(x *exchange.Exchange, methods []*method) *filter.Response {
+func (f *logins) callback(x *exchange.Exchange, methods []*method) *feature.Response {
 	if string(x.Method) != http.MethodGet {
 		return rejectMethod(x, "GET")
 	}
@@ -58,7 +58,7 @@ func (f *feature) callback(x *exchange.Exchange, methods []*method) *filter.Resp
 	}
 	m := methodFor(x, methods, a.Route, path)
 	failure, isAnswerError := errors.AsType[answerError](err)
-	if failure.isStale && isFirstTry(state) && filter.IsNavigation(x) {
+	if failure.isStale && isFirstTry(state) && feature.IsNavigation(x) {
 		return m.redirect(x, path, secondTry)
 	}
 	if !isAnswerError {
@@ -73,7 +73,7 @@ func (f *feature) callback(x *exchange.Exchange, methods []*method) *filter.Resp
 }
 
 // attemptOf returns the attempt that this browser has begun with a state.
-func (f *feature) attemptOf(x *exchange.Exchange, state string) (a attempt, err error) {
+func (f *logins) attemptOf(x *exchange.Exchange, state string) (a attempt, err error) {
 	value := string(x.StickyCookie(attemptCookie(x, state).name))
 	if state == "" || value == "" {
 		return a, stale(
@@ -100,7 +100,7 @@ func (f *feature) attemptOf(x *exchange.Exchange, state string) (a attempt, err 
 }
 
 // complete returns the headers that log the user in.
-func (f *feature) complete(x *exchange.Exchange, a attempt, query url.Values) (fields []message.Field, err error) {
+func (f *logins) complete(x *exchange.Exchange, a attempt, query url.Values) (fields []message.Field, err error) {
 	m := f.inUse.Load().find(a.Route, a.Method)
 	if m == nil {
 		return nil, stale("the route's login settings have changed meanwhile")

@@ -6,7 +6,7 @@ import (
 	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
-func (f *feature) calls() []admincalls.Call {
+func (f *logins) calls() []admincalls.Call {
 	return admincalls.Group("Logins", []admincalls.Call{
 		{
 			Pattern: "POST /v1/features/login/logout", ID: "logOut", Since: "0.4.0", Roles: admincalls.Write,

@@ -7,7 +7,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/credentials"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
@@ -86,7 +86,7 @@ func (p *policy) addHeader(name string) message.Field {
 	return message.Append(nil, lower, nil)[0]
 }
 
-// Headers implements filter.AuthMethod.
+// Headers implements feature.AuthMethod.
 func (p *policy) Headers() []string { return p.headerNames }
 
 // claimNames returns the claims that p reads. A name may be repeated.
@@ -103,11 +103,11 @@ func (p *policy) claimNames() []string {
 
 // admit gives the request its claims and headers, if the claims meet the requirements. owner is the subject of
 // the error message.
-func (p *policy) admit(x *exchange.Exchange, c claims, owner string) *filter.AuthError {
+func (p *policy) admit(x *exchange.Exchange, c claims, owner string) *feature.AuthError {
 	if why := p.rules.Denial(c); why != "" {
-		return &filter.AuthError{
+		return &feature.AuthError{
 			Error: problem.Error{Code: problem.Denied, Detail: owner + " " + why},
-			Rank:  filter.NotAllowed,
+			Rank:  feature.NotAllowed,
 		}
 	}
 	x.Claims = p.trusted(c)
@@ -129,9 +129,9 @@ func (p *policy) trusted(c claims) exchange.Claims {
 }
 
 // unavailable is the error for credentials that cannot be checked now.
-func unavailable(detail string) *filter.AuthError {
-	return &filter.AuthError{
-		Rank: filter.Undecided,
+func unavailable(detail string) *feature.AuthError {
+	return &feature.AuthError{
+		Rank: feature.Undecided,
 		Error: problem.Error{
 			Code:   problem.Unauthenticated,
 			Status: 503,

@@ -16,7 +16,7 @@ import (
 
 // client is the gateway as a client of a provider, for one route.
 type client struct {
-	*feature
+	*logins
 	source
 	rule         *routetable.CompiledRoute
 	kind         string // the method's key in the route file
@@ -26,9 +26,9 @@ type client struct {
 	discoveryURL string // the discovery document, if the route names it
 }
 
-func (f *feature) loginClient(rule *routetable.CompiledRoute, l *routetable.Login) client {
+func (f *logins) loginClient(rule *routetable.CompiledRoute, l *routetable.Login) client {
 	return client{
-		feature:      f,
+		logins:       f,
 		source:       source{l.Issuer, cmp.Or(l.DiscoveryURL, documentURL(l.Issuer)), l.CA},
 		rule:         rule,
 		kind:         "login",
@@ -38,9 +38,9 @@ func (f *feature) loginClient(rule *routetable.CompiledRoute, l *routetable.Logi
 	}
 }
 
-func (f *feature) introspectionClient(rule *routetable.CompiledRoute, i *routetable.Introspect) client {
+func (f *logins) introspectionClient(rule *routetable.CompiledRoute, i *routetable.Introspect) client {
 	c := client{
-		feature:      f,
+		logins:       f,
 		source:       source{issuer: i.Issuer, ca: i.CA},
 		rule:         rule,
 		kind:         "introspect",

@@ -50,7 +50,7 @@ func (m *method) destinations(x *exchange.Exchange, path string) (inCookie, inSt
 }
 
 // pathOf returns the whole path of a destination, or the shortened path if the whole path is lost.
-func (f *feature) pathOf(to destination) string {
+func (f *logins) pathOf(to destination) string {
 	if to.Link == "" {
 		return to.Return
 	}
@@ -67,7 +67,7 @@ func (f *feature) pathOf(to destination) string {
 	return path
 }
 
-func (f *feature) serveLink(link []byte) ([]byte, error) {
+func (f *logins) serveLink(link []byte) ([]byte, error) {
 	path, ok := f.links.Get(link, f.node.Now())
 	if !ok {
 		return nil, nil

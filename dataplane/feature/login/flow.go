@@ -13,7 +13,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/headers"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
@@ -53,7 +53,7 @@ func isFirstTry(state string) bool {
 }
 
 // destinationIn returns the destination in a state. If there is none, it returns the root of the site.
-func (f *feature) destinationIn(x *exchange.Exchange, state string) destination {
+func (f *logins) destinationIn(x *exchange.Exchange, state string) destination {
 	var to destination
 	if len(state) <= randomInState || f.open(state[randomInState+1:], &to, "state", string(x.Host)) != nil {
 		return destination{Return: rootPath(x)}
@@ -62,7 +62,7 @@ func (f *feature) destinationIn(x *exchange.Exchange, state string) destination 
 }
 
 // start answers loginPath, which starts a login and then leads to the path in the parameter rd.
-func (f *feature) start(x *exchange.Exchange, methods []*method) *filter.Response {
+func (f *logins) start(x *exchange.Exchange, methods []*method) *feature.Response {
 	if string(x.Method) != http.MethodGet && !x.IsHead() {
 		return rejectMethod(x, "GET, HEAD")
 	}
@@ -103,7 +103,7 @@ func methodFor(x *exchange.Exchange, methods []*method, route, path string) *met
 }
 
 // redirect answers one of the gateway's own paths with a redirect to the provider's login page.
-func (m *method) redirect(x *exchange.Exchange, path, try string) *filter.Response {
+func (m *method) redirect(x *exchange.Exchange, path, try string) *feature.Response {
 	fields, failed := m.begin(x, path, try)
 	if failed != nil {
 		return m.fail(x, failed.Error, path)
@@ -112,13 +112,13 @@ func (m *method) redirect(x *exchange.Exchange, path, try string) *filter.Respon
 }
 
 // sendToProvider rejects a request for a page with a redirect to the provider's login page.
-func (m *method) sendToProvider(x *exchange.Exchange) *filter.AuthError {
+func (m *method) sendToProvider(x *exchange.Exchange) *feature.AuthError {
 	fields, failed := m.begin(x, requestedPath(x), firstTry)
 	if failed != nil {
 		return failed
 	}
-	return &filter.AuthError{
-		Rank: filter.BadCredentials,
+	return &feature.AuthError{
+		Rank: feature.BadCredentials,
 		Error: problem.Error{
 			Code:         problem.Unauthenticated,
 			Status:       http.StatusFound,
@@ -129,7 +129,7 @@ func (m *method) sendToProvider(x *exchange.Exchange) *filter.AuthError {
 }
 
 // begin returns the headers of a redirect to the provider's login page. After the login, the browser returns to path.
-func (m *method) begin(x *exchange.Exchange, path, try string) ([]message.Field, *filter.AuthError) {
+func (m *method) begin(x *exchange.Exchange, path, try string) ([]message.Field, *feature.AuthError) {
 	p, err := m.providers.get(m.source)
 	if err != nil {
 		return nil, unavailable(
@@ -186,8 +186,8 @@ func attemptCookie(x *exchange.Exchange, state string) cookie {
 }
 
 // found returns a redirect whose location is in fields.
-func found(fields []message.Field) *filter.Response {
-	return &filter.Response{
+func found(fields []message.Field) *feature.Response {
+	return &feature.Response{
 		Status: http.StatusFound,
 		Fields: message.Append(fields, "cache-control", []byte("no-store")),
 	}

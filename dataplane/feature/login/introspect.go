@@ -19,7 +19,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/credentials"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/internal/auth"
@@ -47,7 +47,7 @@ type introspector struct {
 	asking  singleflight.Group
 }
 
-func (f *feature) newIntrospector(rule *routetable.CompiledRoute, spec *routetable.Introspect) *introspector {
+func (f *logins) newIntrospector(rule *routetable.CompiledRoute, spec *routetable.Introspect) *introspector {
 	rules := credentials.ClaimRules{Require: spec.Require, AllowUnverifiedEmail: spec.AllowUnverifiedEmail}
 	in := &introspector{
 		client:  f.introspectionClient(rule, spec),
@@ -64,13 +64,13 @@ func (f *feature) newIntrospector(rule *routetable.CompiledRoute, spec *routetab
 	return in
 }
 
-// Authenticate implements filter.AuthMethod.
-func (in *introspector) Authenticate(x *exchange.Exchange) *filter.AuthError {
+// Authenticate implements feature.AuthMethod.
+func (in *introspector) Authenticate(x *exchange.Exchange) *feature.AuthError {
 	header, count := message.Named(x.FieldsFor("authorization"), "authorization")
 	token, ok := auth.Bearer(header)
 	if !ok || count != 1 { // with two headers, an upstream might use the other one
-		return &filter.AuthError{
-			Rank: filter.NoCredentials,
+		return &feature.AuthError{
+			Rank: feature.NoCredentials,
 			Error: problem.Error{
 				Code:   problem.Unauthenticated,
 				Detail: "The route requires credentials.",
@@ -84,8 +84,8 @@ func (in *introspector) Authenticate(x *exchange.Exchange) *filter.AuthError {
 	c, err := in.claimsOf(token)
 	switch {
 	case errors.Is(err, errBusy):
-		return &filter.AuthError{
-			Rank: filter.Undecided,
+		return &feature.AuthError{
+			Rank: feature.Undecided,
 			Error: problem.Error{
 				Code:   problem.Overloaded,
 				Detail: "Too many tokens are being checked. Try again in a few seconds.",
@@ -105,9 +105,9 @@ func (in *introspector) Authenticate(x *exchange.Exchange) *filter.AuthError {
 	return denied
 }
 
-func invalidToken(x *exchange.Exchange, why string) *filter.AuthError {
-	return &filter.AuthError{
-		Rank:  filter.BadCredentials,
+func invalidToken(x *exchange.Exchange, why string) *feature.AuthError {
+	return &feature.AuthError{
+		Rank:  feature.BadCredentials,
 		Error: problem.Error{Code: problem.Unauthenticated, Detail: why, Fields: x.Route.Auth.InvalidChallenge},
 	}
 }

@@ -24,7 +24,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	bounded "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/state/rotating"
@@ -65,18 +65,18 @@ type Config struct {
 	RetireTicketKeys func()
 }
 
-type feature struct {
-	node      *bounded.Host
+type logins struct {
+	node      *feature.Host
 	cfg       Config
 	keys      *rotating.Keys
 	ended     *endedLogins
 	providers *providers
 	inUse     atomic.Pointer[registry]
 
-	sessions  *bounded.Cache[*openedSession] // by the value of the cookie
-	tokens    *bounded.Cache[claims]         // the active tokens of introspect
-	logouts   *bounded.Cache[int]            // how often each user has logged out at this node in this hour
-	links     *bounded.Cache[string]         // the long paths that logins return to, by destination.Link
+	sessions  *feature.Cache[*openedSession] // by the value of the cookie
+	tokens    *feature.Cache[claims]         // the active tokens of introspect
+	logouts   *feature.Cache[int]            // how often each user has logged out at this node in this hour
+	links     *feature.Cache[string]         // the long paths that logins return to, by destination.Link
 	asked     renewals                       // the refreshes that requests to this node have needed
 	performed renewals                       // the refreshes that this node has asked the provider for
 
@@ -84,27 +84,27 @@ type feature struct {
 }
 
 // New returns the feature.
-func New(node *bounded.Host, cfg Config) bounded.Feature {
+func New(node *feature.Host, cfg Config) feature.Feature {
 	now := func() time.Time { return node.Now() }
-	f := &feature{
+	f := &logins{
 		node:      node,
 		cfg:       cfg,
 		ended:     newEndedLogins(now, maxEnded),
 		providers: newProviders(node, cfg),
 		keys:      newCookieKeys(now, cfg.Push),
-		sessions:  bounded.NewCache[*openedSession](node, cacheShare),
-		tokens:    bounded.NewCache[claims](node, cacheShare),
-		logouts:   bounded.NewCache[int](node, cacheShare),
-		links:     bounded.NewCache[string](node, cacheShare),
-		asked:     renewals{latest: bounded.NewCache[*session](node, cacheShare)},
-		performed: renewals{latest: bounded.NewCache[*session](node, cacheShare)},
+		sessions:  feature.NewCache[*openedSession](node, cacheShare),
+		tokens:    feature.NewCache[claims](node, cacheShare),
+		logouts:   feature.NewCache[int](node, cacheShare),
+		links:     feature.NewCache[string](node, cacheShare),
+		asked:     renewals{latest: feature.NewCache[*session](node, cacheShare)},
+		performed: renewals{latest: feature.NewCache[*session](node, cacheShare)},
 		events: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meshgw_login_events_total",
 			Help: "Logins, token refreshes, logouts and token introspections that this node has handled, by event and result (ok or failed).",
 		}, []string{"event", "result"}),
 	}
 	f.inUse.Store(new(registry))
-	return bounded.Feature{
+	return feature.Feature{
 		Name:      "login",
 		BuildAuth: f.buildAuth,
 		Intercept: f.intercept,
@@ -116,7 +116,7 @@ func New(node *bounded.Host, cfg Config) bounded.Feature {
 		Problems:  f.problems,
 		Run:       f.run,
 		States:    []saved.Row{f.keys.Row(), f.ended.row()},
-		Services: map[string]bounded.Service{
+		Services: map[string]feature.Service{
 			refreshService:   f.serveRefresh,
 			linkService:      f.serveLink,
 			logoutService:    f.ended.serve,
@@ -143,7 +143,7 @@ func newCookieKeys(now func() time.Time, push func(state string)) *rotating.Keys
 	})
 }
 
-func (f *feature) buildAuth(rule *routetable.CompiledRoute, a *routetable.Auth) (bounded.AuthMethod, error) {
+func (f *logins) buildAuth(rule *routetable.CompiledRoute, a *routetable.Auth) (feature.AuthMethod, error) {
 	switch {
 	case a.Login != nil:
 		return f.newMethod(rule, a.Login), nil
@@ -153,7 +153,7 @@ func (f *feature) buildAuth(rule *routetable.CompiledRoute, a *routetable.Auth) 
 	return nil, nil
 }
 
-func (f *feature) intercept(x *exchange.Exchange) *bounded.Response {
+func (f *logins) intercept(x *exchange.Exchange) *feature.Response {
 	in := f.inUse.Load()
 	if len(in.methods) == 0 {
 		return nil
@@ -168,10 +168,10 @@ func (f *feature) intercept(x *exchange.Exchange) *bounded.Response {
 
 // handlerFor returns the handler of one of the gateway's own paths, and the methods of the host. Without methods, the
 // path is left to the routes.
-func (f *feature) handlerFor(
+func (f *logins) handlerFor(
 	in *registry,
 	host, path []byte,
-) (handle func(*exchange.Exchange, []*method) *bounded.Response, methods []*method) {
+) (handle func(*exchange.Exchange, []*method) *feature.Response, methods []*method) {
 	switch string(path) {
 	case loginPath:
 		handle = f.start
@@ -187,7 +187,7 @@ func (f *feature) handlerFor(
 	return handle, in.forHost(host)
 }
 
-func (f *feature) explain(host, path []byte, _ netip.Addr) string {
+func (f *logins) explain(host, path []byte, _ netip.Addr) string {
 	if _, methods := f.handlerFor(f.inUse.Load(), host, path); len(methods) == 0 {
 		return ""
 	}
@@ -202,7 +202,7 @@ type registry struct {
 	passesToken map[string]bool // whether a cookie has to keep the access token, by method.name
 }
 
-func (f *feature) prepare(table, onTrial *routetable.Table) {
+func (f *logins) prepare(table, onTrial *routetable.Table) {
 	next := &registry{claims: map[string][]string{}, passesToken: map[string]bool{}}
 	sources := map[source]bool{}
 	for _, t := range []*routetable.Table{table, onTrial} {
@@ -262,7 +262,7 @@ func (r *registry) find(route, name string) *method {
 }
 
 // clientsOf yields the client of each of the rule's methods that belong to this feature.
-func (f *feature) clientsOf(rule *routetable.CompiledRoute) iter.Seq[client] {
+func (f *logins) clientsOf(rule *routetable.CompiledRoute) iter.Seq[client] {
 	return func(yield func(client) bool) {
 		for _, a := range rule.Auth {
 			if a.Login != nil && !yield(f.loginClient(rule, a.Login)) {
@@ -276,7 +276,7 @@ func (f *feature) clientsOf(rule *routetable.CompiledRoute) iter.Seq[client] {
 }
 
 // lacks asks no provider, so that a provider's outage cannot hold up a change.
-func (f *feature) lacks(rules []*routetable.CompiledRoute) (all []api.Mistake) {
+func (f *logins) lacks(rules []*routetable.CompiledRoute) (all []api.Mistake) {
 	for _, rule := range rules {
 		for c := range f.clientsOf(rule) {
 			object := rule.Spec.ID().String()
@@ -332,9 +332,9 @@ const secretNotBound = "whoever can change routes can have this secret sent to a
 const keysNotShared = "a login is only valid at the node that began it, because cookie keys are shared only over encrypted gossip: set --keyring on all nodes"
 
 // isCutOff reports whether there are other nodes, which cannot get the keys of this node.
-func (f *feature) isCutOff() bool { return !f.cfg.SharesKeys && len(f.node.Mesh.Nodes()) > 1 }
+func (f *logins) isCutOff() bool { return !f.cfg.SharesKeys && len(f.node.Mesh.Nodes()) > 1 }
 
-func (f *feature) missing(rule *routetable.CompiledRoute) string {
+func (f *logins) missing(rule *routetable.CompiledRoute) string {
 	var reasons []string
 	for c := range f.clientsOf(rule) {
 		if _, err := c.secret(); err != nil {
@@ -346,7 +346,7 @@ func (f *feature) missing(rule *routetable.CompiledRoute) string {
 	return strings.Join(reasons, "; ")
 }
 
-func (f *feature) problems() []string {
+func (f *logins) problems() []string {
 	all := f.providers.problems()
 	if len(f.inUse.Load().methods) > 0 && f.isCutOff() {
 		all = append(all, keysNotShared)
@@ -354,7 +354,7 @@ func (f *feature) problems() []string {
 	return all
 }
 
-func (f *feature) run(ctx context.Context) {
+func (f *logins) run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { f.keys.Run(ctx) })
 	all.Go(func() { f.providers.run(ctx) })
@@ -371,7 +371,7 @@ func (f *feature) run(ctx context.Context) {
 	all.Wait()
 }
 
-func (f *feature) count(event string, ok bool) {
+func (f *logins) count(event string, ok bool) {
 	result := "failed"
 	if ok {
 		result = "ok"

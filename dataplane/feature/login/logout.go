@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
@@ -23,7 +23,7 @@ func (m *method) hintCookie(x *exchange.Exchange) cookie {
 
 // logOut ends the logins of the browser on this host, and sends the browser on to the provider's logout page.
 // Otherwise the provider would log the user in again at the next request.
-func (f *feature) logOut(x *exchange.Exchange, methods []*method) *filter.Response {
+func (f *logins) logOut(x *exchange.Exchange, methods []*method) *feature.Response {
 	if method := string(x.Method); method != http.MethodGet && method != http.MethodPost {
 		return rejectMethod(x, "GET, POST")
 	}
@@ -72,24 +72,24 @@ func withPlainLogins(methods []*method) []*method {
 }
 
 // loggedOut returns the response to a logout. next is where the browser should go, and may be empty.
-func loggedOut(x *exchange.Exchange, fields []message.Field, next string) *filter.Response {
+func loggedOut(x *exchange.Exchange, fields []message.Field, next string) *feature.Response {
 	const title = "You are logged out of this site"
 	mode, _ := x.Header("sec-fetch-mode")
 	switch {
-	case string(x.Method) == http.MethodPost && (string(mode) == "cors" || !filter.WantsPage(x)):
+	case string(x.Method) == http.MethodPost && (string(mode) == "cors" || !feature.WantsPage(x)):
 		// A script can neither follow a redirect to the provider nor read its location.
 		var body bytes.Buffer
 		encoder := json.NewEncoder(&body)
 		encoder.SetEscapeHTML(false)
 		answer := map[string]string{"detail": title + ".", "logout_url": cmp.Or(next, ownPath(x, logoutPath))}
 		_ = encoder.Encode(answer) // strings always encode
-		return &filter.Response{
+		return &feature.Response{
 			Status: http.StatusOK,
 			Fields: message.Append(fields, "content-type", []byte("application/json")),
 			Body:   body.Bytes(),
 		}
 	case next != "":
-		return &filter.Response{Status: http.StatusSeeOther, Fields: message.Append(fields, "location", []byte(next))}
+		return &feature.Response{Status: http.StatusSeeOther, Fields: message.Append(fields, "location", []byte(next))}
 	}
 	return page(
 		http.StatusOK,
@@ -109,7 +109,7 @@ func isIntended(x *exchange.Exchange) bool {
 	}
 	if site, ok := x.Header("sec-fetch-site"); ok { // browsers send it only over HTTPS and to localhost
 		isFromSiteOrUser := string(site) == "same-origin" || string(site) == "none"
-		return isFromSiteOrUser && (string(x.Method) == http.MethodPost || filter.IsNavigation(x))
+		return isFromSiteOrUser && (string(x.Method) == http.MethodPost || feature.IsNavigation(x))
 	}
 	for _, name := range []string{"origin", "referer"} {
 		if from, ok := x.Header(name); ok {

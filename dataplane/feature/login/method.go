@@ -12,7 +12,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/credentials"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/routetable"
@@ -42,7 +42,7 @@ type method struct {
 	jar   jar
 }
 
-func (f *feature) newMethod(rule *routetable.CompiledRoute, spec *routetable.Login) *method {
+func (f *logins) newMethod(rule *routetable.CompiledRoute, spec *routetable.Login) *method {
 	rules := credentials.ClaimRules{
 		Require:              spec.Require,
 		EmailDomains:         spec.EmailDomains,
@@ -83,8 +83,8 @@ func (f *feature) newMethod(rule *routetable.CompiledRoute, spec *routetable.Log
 	return m
 }
 
-// Authenticate implements filter.AuthMethod.
-func (m *method) Authenticate(x *exchange.Exchange) *filter.AuthError {
+// Authenticate implements feature.AuthMethod.
+func (m *method) Authenticate(x *exchange.Exchange) *feature.AuthError {
 	now := m.node.Now()
 	opened := m.sessionOf(x, now)
 	if opened == nil || !m.isValid(x, opened, now) {
@@ -106,7 +106,7 @@ func (m *method) Authenticate(x *exchange.Exchange) *filter.AuthError {
 	}
 	if s.isOverdue(now) {
 		// Only this refresh token may be at fault, and the user must not be stuck with it.
-		if filter.IsNavigation(x) {
+		if feature.IsNavigation(x) {
 			return m.sendToProvider(x)
 		}
 		return unavailable(
@@ -118,7 +118,7 @@ func (m *method) Authenticate(x *exchange.Exchange) *filter.AuthError {
 	}
 	x.User = message.UnsafeBytes(m.userName(s))
 	if denied := m.admit(x, m.usableClaims(s), "The user"); denied != nil {
-		if !filter.WantsPage(x) { // the page has a link
+		if !feature.WantsPage(x) { // the page has a link
 			denied.Detail += " To log in again or as another user, open " + logoutPath + "."
 		}
 		return denied
@@ -227,12 +227,12 @@ func (m *method) sessionCookie(x *exchange.Exchange, s *session) ([]message.Fiel
 }
 
 // askForLogin sends a browser to the provider. Other clients could not log in there, so they get 401.
-func (m *method) askForLogin(x *exchange.Exchange) *filter.AuthError {
-	if filter.IsNavigation(x) {
+func (m *method) askForLogin(x *exchange.Exchange) *feature.AuthError {
+	if feature.IsNavigation(x) {
 		return m.sendToProvider(x)
 	}
-	return &filter.AuthError{
-		Rank: filter.NoCredentials,
+	return &feature.AuthError{
+		Rank: feature.NoCredentials,
 		Error: problem.Error{
 			Code:   problem.Unauthenticated,
 			Detail: "The route requires a login. Open the page in a browser to log in.",

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/routetable"
@@ -30,11 +30,11 @@ const pageLayout = `<!doctype html>
 %[2]s`
 
 // page returns a response with HTML that other sites cannot show in a frame. title is text, and content is HTML.
-func page(status int, fields []message.Field, title, content string) *filter.Response {
+func page(status int, fields []message.Field, title, content string) *feature.Response {
 	fields = message.Append(fields, "content-type", []byte("text/html; charset=utf-8"))
 	const securityPolicy = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"
 	fields = message.Append(fields, "content-security-policy", []byte(securityPolicy))
-	return &filter.Response{
+	return &feature.Response{
 		Status: status,
 		Fields: fields,
 		Body:   fmt.Appendf(nil, pageLayout, html.EscapeString(title), content),
@@ -49,7 +49,7 @@ func link(address, text string) string {
 
 // errorBody gives the client a way on after an error of a login. A browser gets a page with a link, and a script gets
 // the address at which a login starts. The route's error_pages usually take precedence.
-func (f *feature) errorBody(x *exchange.Exchange) *filter.Response {
+func (f *logins) errorBody(x *exchange.Exchange) *feature.Response {
 	e := *x.Result.Problem
 	if x.Route == nil || usesOwnPage(x, &e) {
 		return nil
@@ -60,7 +60,7 @@ func (f *feature) errorBody(x *exchange.Exchange) *filter.Response {
 	title := "The login failed"
 	refusesTenant := e.Code == problem.TenantSuspended || e.Code == problem.PlanNotAllowed
 	switch {
-	case e.Code == problem.Denied, refusesTenant && x.Route.Spec.HasTenantClaim() && filter.WantsPage(x):
+	case e.Code == problem.Denied, refusesTenant && x.Route.Spec.HasTenantClaim() && feature.WantsPage(x):
 		title = "Access denied"
 	case e.StatusCode() == http.StatusUnauthorized:
 		title = "You are not logged in"
@@ -70,8 +70,8 @@ func (f *feature) errorBody(x *exchange.Exchange) *filter.Response {
 	if e.LoginURL == "" {
 		e.LoginURL = f.loginLink(x, x.Route.Name, currentPage(x))
 	}
-	if !filter.WantsPage(x) {
-		return &filter.Response{
+	if !feature.WantsPage(x) {
+		return &feature.Response{
 			Status: e.StatusCode(),
 			Fields: message.Append(nil, "content-type", []byte("application/problem+json")),
 			Body:   e.AppendBody(nil, x.RequestID),
@@ -93,12 +93,12 @@ func usesOwnPage(x *exchange.Exchange, e *problem.Error) bool {
 		return false
 	}
 	isOnlyForBrowsers := own.Upstream == "" && own.Status == 0 && strings.HasPrefix(own.ContentType, "text/html")
-	return !isOnlyForBrowsers || e.StatusCode() != http.StatusUnauthorized || filter.WantsPage(x)
+	return !isOnlyForBrowsers || e.StatusCode() != http.StatusUnauthorized || feature.WantsPage(x)
 }
 
 // currentPage returns the path of the page that the user is on, or wants to open.
 func currentPage(x *exchange.Exchange) string {
-	if filter.IsNavigation(x) {
+	if feature.IsNavigation(x) {
 		return requestedPath(x)
 	}
 	referer, _ := x.Header("referer")
@@ -109,7 +109,7 @@ func currentPage(x *exchange.Exchange) string {
 }
 
 // loginLink returns the address that starts the login of a route, and then leads to path.
-func (f *feature) loginLink(x *exchange.Exchange, route, path string) string {
+func (f *logins) loginLink(x *exchange.Exchange, route, path string) string {
 	address := ownPath(x, loginPath) + "?rd=" + url.QueryEscape(path)
 	if len(address) > maxLoginLink {
 		return path // the path itself starts a login if it needs one
@@ -128,14 +128,14 @@ func ownPath(x *exchange.Exchange, path string) string {
 
 // fail rejects a request for one of the gateway's own paths as an error of the method's route, so that the route's
 // error_pages apply. A new login leads to path.
-func (m *method) fail(x *exchange.Exchange, e problem.Error, path string) *filter.Response {
+func (m *method) fail(x *exchange.Exchange, e problem.Error, path string) *feature.Response {
 	e.LoginURL = m.loginLink(x, m.rule.Name, path)
 	m.node.Proxy.AssignRoute(x, m.rule.Name)
 	x.Result.Reject(e)
 	return nil
 }
 
-func rejectMethod(x *exchange.Exchange, allowed string) *filter.Response {
+func rejectMethod(x *exchange.Exchange, allowed string) *feature.Response {
 	x.Result.Reject(problem.Error{
 		Code:   problem.BadRequest,
 		Status: http.StatusMethodNotAllowed,

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/pemfile"
@@ -28,7 +28,7 @@ const (
 // providers loads the discovery documents of the providers in use, and remembers how calls to them have ended. It is
 // safe for concurrent use.
 type providers struct {
-	node    *filter.Host
+	node    *feature.Host
 	cfg     Config
 	loading singleflight.Group
 	changed chan struct{}
@@ -59,7 +59,7 @@ type failure struct {
 	at     time.Time
 }
 
-func newProviders(node *filter.Host, cfg Config) *providers {
+func newProviders(node *feature.Host, cfg Config) *providers {
 	return &providers{
 		node:         node,
 		cfg:          cfg,

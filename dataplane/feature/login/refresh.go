@@ -12,7 +12,7 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/sync/singleflight"
 
-	bounded "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 )
 
 // A provider may accept each refresh token only once, and end the login if it sees the token again. Each login
@@ -40,7 +40,7 @@ type refreshRequest struct {
 
 // renewals lets concurrent and late requests share the refresh of a login. It is safe for concurrent use.
 type renewals struct {
-	latest  *bounded.Cache[*session] // by session.ID
+	latest  *feature.Cache[*session] // by session.ID
 	running singleflight.Group
 }
 
@@ -95,7 +95,7 @@ func (m *method) askHome(s *session) *session {
 }
 
 // homes returns the living nodes in the order in which they are responsible for a login. All nodes get the same order.
-func (f *feature) homes(id string) []string {
+func (f *logins) homes(id string) []string {
 	if !f.cfg.SharesKeys {
 		return nil
 	}
@@ -124,7 +124,7 @@ func (m *method) askNode(ctx context.Context, node string, s *session) (*session
 	return nil, ctx.Err()
 }
 
-func (f *feature) serveRefresh(request []byte) ([]byte, error) {
+func (f *logins) serveRefresh(request []byte) ([]byte, error) {
 	var ask refreshRequest
 	if err := f.open(string(request), &ask, sealedRequest); err != nil {
 		return nil, err

@@ -66,7 +66,7 @@ const (
 var encoding = base64.RawURLEncoding.Strict()
 
 // seal returns value as text for a cookie. Only open with the same purpose can read it.
-func (f *feature) seal(value any, purpose ...string) string {
+func (f *logins) seal(value any, purpose ...string) string {
 	data, _ := json.Marshal(value) // the types of this package always encode
 	if len(data) <= compressAbove {
 		data = append([]byte{plainJSON}, data...)
@@ -81,7 +81,7 @@ func (f *feature) seal(value any, purpose ...string) string {
 }
 
 // open is the reverse of seal.
-func (f *feature) open(text string, into any, purpose ...string) error {
+func (f *logins) open(text string, into any, purpose ...string) error {
 	sealed, err := encoding.DecodeString(text)
 	if err != nil {
 		return err

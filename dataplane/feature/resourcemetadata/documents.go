@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/dataplane/credentials"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -23,7 +23,7 @@ type document struct {
 	BearerMethods        []string `json:"bearer_methods_supported"`
 
 	address  routetable.MetadataAddress
-	response *filter.Response
+	response *feature.Response
 }
 
 func documentsOf(table *routetable.Table) documents {
@@ -63,7 +63,7 @@ func (d *document) add(resource routetable.ProtectedResource) {
 
 func (d *document) encode() {
 	body, _ := json.Marshal(d) // strings always encode
-	d.response = &filter.Response{
+	d.response = &feature.Response{
 		Status: http.StatusOK,
 		Fields: message.Append(openToAllOrigins(), "content-type", []byte("application/json")),
 		Body:   append(body, '\n'),

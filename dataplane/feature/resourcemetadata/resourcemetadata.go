@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/routetable"
@@ -16,15 +16,15 @@ import (
 
 const allowedMethods = "GET, HEAD, OPTIONS"
 
-type feature struct {
+type publisher struct {
 	inUse atomic.Pointer[documents]
 }
 
 // New returns the feature.
-func New(*filter.Host) filter.Feature {
-	f := new(feature)
+func New(*feature.Host) feature.Feature {
+	f := new(publisher)
 	f.inUse.Store(new(documents))
-	return filter.Feature{
+	return feature.Feature{
 		Name:      "resource_metadata",
 		Prepare:   f.prepare,
 		Intercept: f.intercept,
@@ -33,7 +33,7 @@ func New(*filter.Host) filter.Feature {
 }
 
 // prepare lets a table on trial add documents, but not change those that all other clients read.
-func (f *feature) prepare(table, onTrial *routetable.Table) {
+func (f *publisher) prepare(table, onTrial *routetable.Table) {
 	all := documentsOf(table)
 	if onTrial != nil {
 		for path, more := range documentsOf(onTrial) {
@@ -43,7 +43,7 @@ func (f *feature) prepare(table, onTrial *routetable.Table) {
 	f.inUse.Store(&all)
 }
 
-func (f *feature) intercept(x *exchange.Exchange) *filter.Response {
+func (f *publisher) intercept(x *exchange.Exchange) *feature.Response {
 	candidates := (*f.inUse.Load())[string(x.Path)]
 	if len(candidates) == 0 {
 		return nil
@@ -58,7 +58,7 @@ func (f *feature) intercept(x *exchange.Exchange) *filter.Response {
 	case http.MethodOptions: // clients in browsers send their own headers, such as MCP-Protocol-Version
 		fields := message.Append(openToAllOrigins(), "access-control-allow-headers", []byte("*"))
 		fields = message.Append(fields, "allow", []byte(allowedMethods))
-		return &filter.Response{Status: http.StatusNoContent, Fields: fields}
+		return &feature.Response{Status: http.StatusNoContent, Fields: fields}
 	}
 	x.Result.Reject(problem.Error{
 		Code:   problem.BadRequest,
@@ -69,7 +69,7 @@ func (f *feature) intercept(x *exchange.Exchange) *filter.Response {
 	return nil
 }
 
-func (f *feature) explain(host, path []byte, _ netip.Addr) string {
+func (f *publisher) explain(host, path []byte, _ netip.Addr) string {
 	d := choose((*f.inUse.Load())[string(path)], host, 0)
 	if d == nil {
 		return ""

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -19,17 +19,17 @@ const accelHeader = "x-accel-redirect"
 // accel is the filter of a route with accel_redirect.
 type accel struct {
 	source
-	prefix string        // decoded, with a final slash
-	site   filter.Filter // serves the route's files with pass_missing first; may be nil
+	prefix string         // decoded, with a final slash
+	site   feature.Filter // serves the route's files with pass_missing first; may be nil
 }
 
-func newAccel(spec *routetable.AccelRedirect, from source, site filter.Filter) *accel {
+func newAccel(spec *routetable.AccelRedirect, from source, site feature.Filter) *accel {
 	prefix, _ := url.PathUnescape(spec.PathPrefix) // the path has been validated
 	return &accel{source: from, prefix: strings.TrimSuffix(prefix, "/") + "/", site: site}
 }
 
-// Request implements filter.Filter.
-func (a *accel) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
+// Request implements feature.Filter.
+func (a *accel) Request(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 	if a.site != nil {
 		if response, hook := a.site.Request(x); response != nil || x.Result.Problem != nil {
 			return response, hook
@@ -53,11 +53,11 @@ func (a *accel) fileName(target string) (name string, ok bool) {
 // download is the hook of a request whose response may name a file.
 type download struct {
 	*accel
-	body filter.Hook // closes the file; nil if no file is open
+	body feature.Hook // closes the file; nil if no file is open
 }
 
-// Response implements filter.Hook.
-func (d *download) Response(x *exchange.Exchange) *filter.Response {
+// Response implements feature.Hook.
+func (d *download) Response(x *exchange.Exchange) *feature.Response {
 	if x.Result.Problem != nil {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (d *download) Response(x *exchange.Exchange) *filter.Response {
 	return withFields(response, kept)
 }
 
-// Finish implements filter.Hook.
+// Finish implements feature.Hook.
 func (d *download) Finish(x *exchange.Exchange, err error) {
 	if d.body != nil {
 		d.body.Finish(x, err)
@@ -100,7 +100,7 @@ func (d *download) Finish(x *exchange.Exchange, err error) {
 }
 
 // send returns the response with a file. It returns nil without an error if it has rejected the request.
-func (d *download) send(x *exchange.Exchange, name string) (*filter.Response, error) {
+func (d *download) send(x *exchange.Exchange, name string) (*feature.Response, error) {
 	d.lookups <- struct{}{}
 	defer func() { <-d.lookups }()
 	for try := 1; ; try++ {
@@ -111,7 +111,7 @@ func (d *download) send(x *exchange.Exchange, name string) (*filter.Response, er
 	}
 }
 
-func (d *download) serve(x *exchange.Exchange, name string, isRetry bool) (response *filter.Response, err error) {
+func (d *download) serve(x *exchange.Exchange, name string, isRetry bool) (response *feature.Response, err error) {
 	found := search{directory: d.dir, reopens: isRetry}
 	defer found.close()
 	f, err := found.find(name)
@@ -151,7 +151,7 @@ func keptFields(fields []message.Field) (kept []message.Field) {
 
 // withFields returns a response in which the upstream's headers replace the file's headers of the same names. It makes a
 // copy, because requests share the response with a small file.
-func withFields(response *filter.Response, upstream []message.Field) *filter.Response {
+func withFields(response *feature.Response, upstream []message.Field) *feature.Response {
 	if response.Status == 304 { // it has no content that a type could describe
 		upstream = slices.DeleteFunc(upstream, func(f message.Field) bool { return f.ID == message.ContentType })
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
@@ -47,10 +47,10 @@ func (b *body) Ready() bool { return true }
 // Trailers implements message.Stream.
 func (b *body) Trailers() []message.Field { return nil }
 
-// Response implements filter.Hook. It is never called, because the request is not forwarded.
-func (b *body) Response(*exchange.Exchange) *filter.Response { return nil }
+// Response implements feature.Hook. It is never called, because the request is not forwarded.
+func (b *body) Response(*exchange.Exchange) *feature.Response { return nil }
 
-// Finish implements filter.Hook.
+// Finish implements feature.Hook.
 func (b *body) Finish(*exchange.Exchange, error) {
 	_ = b.file.Close()
 	if b.buffer != nil {

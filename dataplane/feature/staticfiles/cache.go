@@ -3,7 +3,7 @@ package staticfiles
 import (
 	"time"
 
-	bounded "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
@@ -13,9 +13,9 @@ const (
 )
 
 // cache holds the files that were served, by path. It is safe for concurrent use.
-type cache struct{ files *bounded.Cache[*file] }
+type cache struct{ files *feature.Cache[*file] }
 
-func newCache(host *bounded.Host) cache { return cache{bounded.NewCache[*file](host, budgetDivisor)} }
+func newCache(host *feature.Host) cache { return cache{feature.NewCache[*file](host, budgetDivisor)} }
 
 // get returns the cached file at path if it has the given version, and otherwise nil.
 func (c cache) get(path string, v version) *file {

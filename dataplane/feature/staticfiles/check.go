@@ -20,7 +20,7 @@ const (
 )
 
 // lacks refuses a directory that this node cannot serve. It warns about pages and immutable paths that are missing.
-func (f *feature) lacks(rules []*routetable.CompiledRoute) (all []api.Mistake) {
+func (f *fileServer) lacks(rules []*routetable.CompiledRoute) (all []api.Mistake) {
 	for _, rule := range rules {
 		report := func(field string, err error) {
 			all = append(all, api.Mistake{

@@ -31,12 +31,14 @@ const openFlags = os.O_RDONLY | unix.O_NONBLOCK | unix.O_NOCTTY
 // Only openConfined decides that a file is inside the directory, by opening it through os.Root. The faster
 // calls with a plain path follow any link, so their results only count if they have the version that it saw.
 type directory struct {
-	*feature
+	*fileServer
 	path    string
 	loading [16]sync.Mutex // by inode, so that concurrent requests hash a file only once
 }
 
-func newDirectory(f *feature, path string) *directory { return &directory{feature: f, path: path} }
+func newDirectory(f *fileServer, path string) *directory {
+	return &directory{fileServer: f, path: path}
+}
 
 // pathOf returns the path of a file, which is also its key in the cache. The double slash marks the end of the
 // directory, because a link that stays inside one directory may lead out of a route's subdirectory.

@@ -6,7 +6,7 @@ import (
 	"path"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 )
 
@@ -15,9 +15,9 @@ const maxNotFoundPage = 1 << 20
 
 var errPageTooLarge = errors.New("the page is larger than 1 MiB")
 
-// notFoundPage implements filter.Feature.ErrorBody. The response remains an error of the gateway, so no cache stores
+// notFoundPage implements feature.Feature.ErrorBody. The response remains an error of the gateway, so no cache stores
 // it. If the page cannot be read, the client gets the usual body, and the watcher reports the cause.
-func (f *feature) notFoundPage(x *exchange.Exchange) *filter.Response {
+func (f *fileServer) notFoundPage(x *exchange.Exchange) *feature.Response {
 	if x.Result.Problem.Code != problem.FileNotFound || x.Route == nil || x.ErrorPage(x.Result.Problem) != nil {
 		return nil
 	}
@@ -33,7 +33,7 @@ func (f *feature) notFoundPage(x *exchange.Exchange) *filter.Response {
 	if err != nil || page.size > maxNotFoundPage {
 		return nil
 	}
-	if page.size > freeBody && !filter.Reserve(x, int(page.size)) {
+	if page.size > freeBody && !feature.Reserve(x, int(page.size)) {
 		return nil
 	}
 	content, err := s.readAll(page)
@@ -41,7 +41,7 @@ func (f *feature) notFoundPage(x *exchange.Exchange) *filter.Response {
 		return nil
 	}
 	mediaType := newMediaTypes(spec.Types).of(page.name)
-	return &filter.Response{Status: x.Result.Status, Fields: appendText(nil, "content-type", mediaType), Body: content}
+	return &feature.Response{Status: x.Result.Status, Fields: appendText(nil, "content-type", mediaType), Body: content}
 }
 
 func (s *search) readAll(f *file) ([]byte, error) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 )
@@ -23,16 +23,16 @@ type labels struct {
 
 // sharedResponse is a response that all requests with the same labels can use.
 type sharedResponse struct {
-	filter.Response
+	feature.Response
 	labels labels
 }
 
 // respond returns the response with f, and the hook that closes the file. It may also reject the request.
-func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Response, filter.Hook, error) {
+func respond(x *exchange.Exchange, found *search, f *file, l labels) (*feature.Response, feature.Hook, error) {
 	status, part := evaluate(x.Fields, f)
 	switch status {
 	case 304:
-		return &filter.Response{
+		return &feature.Response{
 			Status:           status,
 			Fields:           l.cacheFields(f),
 			VariesByEncoding: l.variesByEncoding,
@@ -56,14 +56,14 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 	}
 	// A slow client holds either a buffer, or the content even after it has left the cache.
 	held := min(f.size, bufferSize)
-	if held > freeBody && !x.IsHead() && !filter.ReserveResponse(x, int(held), f.size) {
-		filter.RejectOutOfMemory(x)
+	if held > freeBody && !x.IsHead() && !feature.ReserveResponse(x, int(held), f.size) {
+		feature.RejectOutOfMemory(x)
 		return nil, nil, nil
 	}
 	if status == 200 && f.isSmall() {
 		return wholeResponse(f, l), nil, nil
 	}
-	r := &filter.Response{Status: status, Fields: l.bodyFields(f), VariesByEncoding: l.variesByEncoding}
+	r := &feature.Response{Status: status, Fields: l.bodyFields(f), VariesByEncoding: l.variesByEncoding}
 	if status == 206 {
 		contentRange := fmt.Appendf(nil, "bytes %d-%d/%d", part.offset, part.offset+part.length-1, f.size)
 		r.Fields = message.Append(r.Fields, "content-range", contentRange)
@@ -83,10 +83,10 @@ func respond(x *exchange.Exchange, found *search, f *file, l labels) (*filter.Re
 }
 
 // wholeResponse returns the response with all of a small file.
-func wholeResponse(f *file, l labels) *filter.Response {
+func wholeResponse(f *file, l labels) *feature.Response {
 	shared := f.whole.Load()
 	if shared == nil || shared.labels != l {
-		response := filter.Response{
+		response := feature.Response{
 			Status:           200,
 			Fields:           l.bodyFields(f),
 			Body:             f.content,

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/compress"
 	"github.com/meshgw/meshgw/dataplane/protocol/fieldvalue"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
@@ -59,8 +59,8 @@ func newSite(rule *routetable.CompiledRoute, from source) *site {
 	return s
 }
 
-// Request implements filter.Filter.
-func (s *site) Request(x *exchange.Exchange) (*filter.Response, filter.Hook) {
+// Request implements feature.Filter.
+func (s *site) Request(x *exchange.Exchange) (*feature.Response, feature.Hook) {
 	isRead := string(x.Method) == "GET" || x.IsHead()
 	if s.spec.PassMissing && (!isRead || x.WantsWebSocket()) {
 		return nil, nil
@@ -104,7 +104,7 @@ func isMissing(err error) bool {
 	})
 }
 
-func (s *site) serve(x *exchange.Exchange, isRetry bool) (*filter.Response, filter.Hook, error) {
+func (s *site) serve(x *exchange.Exchange, isRetry bool) (*feature.Response, feature.Hook, error) {
 	found := search{directory: s.dir, reopens: isRetry}
 	defer found.close()
 	f, labels, err := s.choose(x, &found)
@@ -240,10 +240,10 @@ func extensionOf(encoding string) string {
 	return ".gz"
 }
 
-func redirectToDirectory(x *exchange.Exchange) *filter.Response {
+func redirectToDirectory(x *exchange.Exchange) *feature.Response {
 	location := slices.Concat(x.Proxied.Prefix, x.Path, []byte("/"))
 	if x.HasQuery {
 		location = append(append(location, '?'), x.Query...)
 	}
-	return &filter.Response{Status: 301, Fields: message.Append(nil, "location", location)}
+	return &feature.Response{Status: 301, Fields: message.Append(nil, "location", location)}
 }

@@ -17,7 +17,7 @@ type source struct {
 	lookups chan struct{} // has an element for each request that may be waiting for the disk
 }
 
-func (f *feature) newSource(route, dir string) source {
+func (f *fileServer) newSource(route, dir string) source {
 	return source{route: route, dir: newDirectory(f, path.Clean(dir)), lookups: make(chan struct{}, maxLookups)}
 }
 

@@ -17,14 +17,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // New returns the feature. roots are the absolute paths of the directories that routes may serve.
-func New(host *filter.Host, roots []string) filter.Feature {
-	f := &feature{
+func New(host *feature.Host, roots []string) feature.Feature {
+	f := &fileServer{
 		host:   host,
 		roots:  roots,
 		cache:  newCache(host),
@@ -49,7 +49,7 @@ func New(host *filter.Host, roots []string) filter.Feature {
 		w.run(ctx)
 		wg.Wait()
 	}
-	return filter.Feature{
+	return feature.Feature{
 		Name:      "files",
 		Build:     f.build,
 		Lacks:     f.lacks,
@@ -61,9 +61,9 @@ func New(host *filter.Host, roots []string) filter.Feature {
 	}
 }
 
-// feature is what the routes of a node share.
-type feature struct {
-	host   *filter.Host
+// fileServer is what the routes of a node share.
+type fileServer struct {
+	host   *feature.Host
 	roots  files.Dirs
 	cache  cache
 	hasher *hasher
@@ -73,8 +73,8 @@ type feature struct {
 	pageLookups chan struct{} // like source.lookups, for the not_found pages of all routes
 }
 
-func (f *feature) build(rule *routetable.CompiledRoute) (filter.Filter, error) {
-	var own filter.Filter
+func (f *fileServer) build(rule *routetable.CompiledRoute) (feature.Filter, error) {
+	var own feature.Filter
 	if spec := rule.Spec.Files; spec != nil {
 		if !f.roots.Contain(spec.Dir) {
 			return nil, errOutsideRoots

@@ -1,4 +1,3 @@
-// Package byterange reads the Range header (RFC 9110, section 14.2).
 package fieldvalue
 
 import (
@@ -8,10 +7,12 @@ import (
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
+// This file reads the Range header (RFC 9110, section 14.2).
+
 // Span is a part of a body.
 type Span struct{ Offset, Length int64 }
 
-// Parse returns the response to a Range header, for a body of the given size. The status is 200, 206 or 416.
+// ParseRange returns the response to a Range header, for a body of the given size. The status is 200, 206 or 416.
 // Several ranges and unknown units get the whole body.
 func ParseRange(value []byte, size int64) (status int, part Span) {
 	if !message.HasPrefixFold(value, "bytes=") || len(value) == len("bytes=") || bytes.ContainsRune(value, ',') {

@@ -1,4 +1,4 @@
-// Package fieldvalue parses the values of HTTP headers: lists, dates, ETags and Cache-Control. The name of a
+// Package fieldvalue parses the values of HTTP headers: lists, dates, ETags, ranges and Cache-Control. The name of a
 // header is always given in lower case.
 package fieldvalue
 

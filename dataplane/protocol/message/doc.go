@@ -7,5 +7,5 @@
 //
 // fields.go handles headers, framing.go the length of bodies, and chunk.go the chunked encoding.
 // statusline.go and trailers.go handle the first and last lines of a message. text.go has functions for
-// ASCII text.
+// ASCII text, and query.go for the parameters of a query.
 package message

@@ -1,7 +1,3 @@
-// Package confirm keeps connections away from a container that has taken the address of a stopped container.
-//
-// Docker reuses addresses at once, and the names of containers have no dot. An address of such a name is therefore
-// dialed only while an earlier connection to it shows signs of life, or right after a lookup has returned it.
 package discovery
 
 import (
@@ -19,6 +15,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file keeps connections away from a container that has taken the address of a stopped container.
+//
+// Docker reuses addresses at once, and the names of containers have no dot. An address of such a name is therefore
+// dialed only while an earlier connection to it shows signs of life, or right after a lookup has returned it.
+
 const (
 	// freshFor is how long the result of a lookup is reused. No container is replaced that fast.
 	freshFor = 100 * time.Millisecond
@@ -29,7 +30,7 @@ const (
 	maxWatched = 8
 )
 
-// Name guards the addresses of one host name. A nil Name guards nothing. It is safe for concurrent use.
+// NameToConfirm guards the addresses of one host name. If nil, it guards nothing. It is safe for concurrent use.
 type NameToConfirm struct {
 	host   string
 	lookup Lookup
@@ -50,7 +51,7 @@ type connection struct {
 	socket syscall.RawConn
 }
 
-// For returns the guard of a host, or nil if the host cannot be the name of a container.
+// ConfirmationFor returns the guard of a host, or nil if the host cannot be the name of a container.
 func ConfirmationFor(host string, lookup Lookup) *NameToConfirm {
 	if strings.ContainsAny(host, ".:") || strings.EqualFold(host, "localhost") {
 		return nil

@@ -5,4 +5,6 @@
 // Lookups run in the background, so requests do not wait for DNS. Only a definite answer changes the
 // records of a name and type. Read search.go and records.go first, because all three types apply that
 // rule through them.
+//
+// confirm.go checks a container's address before it is dialed, because Docker reuses addresses at once.
 package discovery

@@ -1,4 +1,4 @@
-// Package reach decides whether this node can reach the links of the gateways in other regions.
+// Package linkmonitor decides whether this node can reach the links of the gateways in other regions.
 //
 // All upstreams share one Monitor (monitor.go). While a gateway is in use, the Monitor keeps one HTTP/2 connection to
 // the gateway's link listener, and sends a PING over it every second (ping.go). Gateways of every release answer a PING

@@ -85,7 +85,7 @@ func (m *Map) markSeen(e entry, version uint64) {
 	}
 }
 
-// Fields that a tracked Map adds to its messages. Package ban uses the numbers 2 and 3.
+// Fields that a tracked Map adds to its messages. Package bans uses the numbers 2 and 3.
 const (
 	fieldSeenHashes = 4 // in a digest, and in the answer to a digest
 	fieldSeen       = 5

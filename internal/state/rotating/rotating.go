@@ -108,7 +108,7 @@ func (k *Keys) Row() saved.Row {
 	return row
 }
 
-// replica implements states.State.
+// replica implements saved.RowState.
 type replica struct {
 	*crdt.Map
 	keys *Keys

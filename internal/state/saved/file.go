@@ -5,6 +5,8 @@
 // its File, and a Map (map.go) is a State with entries that users write and remove. A large state is saved in
 // parts (parts.go), and a large Map also saves which writes it has seen (seen.go). A file that is not encrypted has
 // a checksum (checksum.go). A file whose gossip key is missing is kept until the key is back (locked.go).
+//
+// A Table (table.go) has a Row for each of a node's states, and connects it to gossip, to its file and to backups.
 package saved
 
 import (

@@ -6,4 +6,6 @@
 // dropped and counted. Requests and events have separate buffers, so that many requests
 // cannot displace events. Lines of different kinds can therefore be out of order by some
 // milliseconds.
+//
+// logfile.go appends to a file that another program rotates.
 package logs

@@ -1,4 +1,3 @@
-// Package logfile appends lines to a log file that another program rotates, such as logrotate.
 package logs
 
 import (
@@ -11,6 +10,8 @@ import (
 
 	"github.com/rs/zerolog"
 )
+
+// This file appends lines to a log file that another program rotates, such as logrotate.
 
 // mode keeps other users out, because an access log has the addresses and URLs of clients.
 const mode = 0o640
@@ -25,7 +26,7 @@ type File struct {
 	failing bool // whether the last Write has failed
 }
 
-// Open opens the file at path for appending, and creates it if it does not exist.
+// OpenFile opens the file at path for appending, and creates it if it does not exist.
 func OpenFile(path string) (*File, error) {
 	f := &File{path: path, Events: zerolog.Nop()}
 	if err := f.Reopen(); err != nil {

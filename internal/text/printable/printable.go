@@ -1,7 +1,7 @@
 // Package printable makes untrusted text safe to show: on one line, without characters that
-// control a terminal or are invisible, and of limited length.
+// control a terminal or are invisible, and of limited length. It also removes credentials from error messages.
 //
-// The status page does the same in admin/ui/text.js.
+// The status page makes text safe in the same way in node/admin/ui/text.js.
 package printable
 
 import (

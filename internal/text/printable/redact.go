@@ -1,11 +1,12 @@
-// Package redact removes credentials from error messages. Logs, the status and the doctor pass these
-// messages on to callers who may not see secrets.
 package printable
 
 import (
 	"regexp"
 	"strings"
 )
+
+// This file removes credentials from error messages. Logs, the status and the doctor pass these messages on to
+// callers who may not see secrets.
 
 var (
 	query = regexp.MustCompile(`(://[^\s"?]*\?)[^\s"]+`)
@@ -26,12 +27,12 @@ var (
 	)
 )
 
-// URLs hides user:password@ and the query in the URLs of a text.
+// RedactURLs hides user:password@ and the query in the URLs of a text.
 func RedactURLs(text string) string {
 	return query.ReplaceAllString(HideUserinfo(text), "${1}(hidden)")
 }
 
-// Problems removes what may be secret from the text of routetable.Problems: the lines that it quotes from
+// RedactProblems removes what may be secret from the text of routetable.Problems: the lines that it quotes from
 // the file, the values of fields that can hold secrets, and the credentials in URLs. The position of each
 // problem stays. It works on text because other nodes report their problems as text.
 func RedactProblems(text string) string {

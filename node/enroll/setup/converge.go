@@ -11,17 +11,17 @@ import (
 
 	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/enroll/membership"
-	config "github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // readMember reads the credentials of a machine that is a member. It fails if the flags ask for a change that
 // needs new credentials.
-func (m *machine) readMember() (*enroll.Member, config.Config, error) {
+func (m *machine) readMember() (*enroll.Member, settings.Config, error) {
 	flags := map[string][]string{"data-dir": {m.dataDir}}
 	if name := m.options.Flags["node"]; name != nil {
 		flags["node"] = name
 	}
-	cfg, err := config.Load(flags, m.options.environ(), m.existingConfig())
+	cfg, err := settings.Load(flags, m.options.environ(), m.existingConfig())
 	if err != nil {
 		return nil, cfg, err
 	}
@@ -52,7 +52,7 @@ func checkSharesKey(given, inUse string) error {
 
 // converge applies the flags to a machine that is already a member, and starts its node. cfg is its configuration
 // so far. unchanged is the note for a machine that needs no change.
-func (m *machine) converge(ctx context.Context, cfg config.Config, unchanged string) (Result, error) {
+func (m *machine) converge(ctx context.Context, cfg settings.Config, unchanged string) (Result, error) {
 	recordBefore := m.record.Encode()
 	values := maps.Clone(m.options.Flags)
 	delete(values, "keyring") // readMember has compared it

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	config "github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // environ returns the variables with which the new settings are validated. It leaves out those that must not change
@@ -17,10 +17,10 @@ func (o Options) environ() []string {
 	ownFlags := []string{"admin", "config", "keyring", "mesh-auto", "mesh-ca", "mesh-cert", "mesh-key"}
 	var ignored []string
 	for _, flag := range ownFlags {
-		ignored = append(ignored, config.Setting{Flag: flag}.Env())
+		ignored = append(ignored, settings.Setting{Flag: flag}.Env())
 	}
 	for flag := range o.Flags {
-		ignored = append(ignored, config.Setting{Flag: flag}.Env())
+		ignored = append(ignored, settings.Setting{Flag: flag}.Env())
 	}
 	return slices.DeleteFunc(slices.Clone(o.Environ), func(pair string) bool {
 		name, _, _ := strings.Cut(pair, "=")

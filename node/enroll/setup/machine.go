@@ -26,7 +26,7 @@ const (
 type machine struct {
 	Result
 	options  Options
-	settings *settings
+	settings *settingsFile
 	dataDir  string
 	keyring  string // the keyring that the settings named at first; may be empty
 

@@ -14,25 +14,25 @@ import (
 
 	"github.com/meshgw/meshgw/internal/text/textfile"
 	"github.com/meshgw/meshgw/node/enroll"
-	config "github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
-// settings is a settings file that is being edited. Its comments and its other keys are kept.
-type settings struct {
+// settingsFile is a settings file that is being edited. Its comments and its other keys are kept.
+type settingsFile struct {
 	document *yaml.Node
 	edited   []string // the keys that were set or removed
 }
 
 // readSettings reads a file, which need not exist. It reports mistakes in the file, the flags and the environment as
 // the node would.
-func readSettings(path string, flags map[string][]string, environ []string) (*settings, error) {
+func readSettings(path string, flags map[string][]string, environ []string) (*settingsFile, error) {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		path = ""
 	} else if err != nil {
 		return nil, withSudoHint(err)
 	}
-	if _, err := config.Load(flags, environ, path); errors.Is(err, config.ErrSettings) {
+	if _, err := settings.Load(flags, environ, path); errors.Is(err, settings.ErrSettings) {
 		return nil, err
 	}
 	var document yaml.Node
@@ -48,17 +48,17 @@ func readSettings(path string, flags map[string][]string, environ []string) (*se
 			Content:     []*yaml.Node{{Kind: yaml.MappingNode}},
 		}
 	}
-	return &settings{document: &document}, err
+	return &settingsFile{document: &document}, err
 }
 
 func keyOf(flag string) string {
-	all := config.Settings()
-	return all[slices.IndexFunc(all, func(s config.Setting) bool { return s.Flag == flag })].Key
+	all := settings.Settings()
+	return all[slices.IndexFunc(all, func(s settings.Setting) bool { return s.Flag == flag })].Key
 }
 
 // find returns the mapping that has a key, and the index of the key's value in it. If the key is missing, find
 // either creates it or returns nil.
-func (s *settings) find(key string, create bool) (mapping *yaml.Node, index int) {
+func (s *settingsFile) find(key string, create bool) (mapping *yaml.Node, index int) {
 	next := s.document.Content[0]
 	for name := range strings.SplitSeq(key, ".") {
 		mapping = next
@@ -86,14 +86,14 @@ func text(value string) *yaml.Node {
 }
 
 // get returns the value of a setting with a single value, or "".
-func (s *settings) get(flag string) string {
+func (s *settingsFile) get(flag string) string {
 	if mapping, i := s.find(keyOf(flag), false); mapping != nil && mapping.Content[i].Tag != "!!null" {
 		return mapping.Content[i].Value
 	}
 	return ""
 }
 
-func (s *settings) set(setting config.Setting, values []string) {
+func (s *settingsFile) set(setting settings.Setting, values []string) {
 	value := text(last(values))
 	switch {
 	case setting.Switch():
@@ -127,7 +127,7 @@ func valuesOf(n *yaml.Node) []string {
 }
 
 // remove deletes a setting, and returns its key if the file had it.
-func (s *settings) remove(flag string) (key string) {
+func (s *settingsFile) remove(flag string) (key string) {
 	mapping, i := s.find(keyOf(flag), false)
 	if mapping == nil {
 		return ""
@@ -146,14 +146,14 @@ func (s *settings) remove(flag string) (key string) {
 	return keyOf(flag)
 }
 
-func (s *settings) encode() ([]byte, error) { return yaml.Dump(s.document) }
+func (s *settingsFile) encode() ([]byte, error) { return yaml.Dump(s.document) }
 
 // load returns the configuration of the edited file with these flags. The keyring may not exist yet, so a
 // placeholder is used.
-func (s *settings) load(flags map[string][]string, environ []string, dataDir string) (config.Config, error) {
+func (s *settingsFile) load(flags map[string][]string, environ []string, dataDir string) (settings.Config, error) {
 	dir, err := scratchDir(dataDir)
 	if err != nil {
-		return config.Config{}, withSudoHint(err)
+		return settings.Config{}, withSudoHint(err)
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	data, err := s.encode()
@@ -163,10 +163,10 @@ func (s *settings) load(flags map[string][]string, environ []string, dataDir str
 	placeholder := enroll.EncodeKeyring([][]byte{make([]byte, 32)})
 	keyringErr := os.WriteFile(keyring, placeholder, 0o600)
 	if err := errors.Join(err, fileErr, keyringErr); err != nil {
-		return config.Config{}, fmt.Errorf("check the new settings: %w", err)
+		return settings.Config{}, fmt.Errorf("check the new settings: %w", err)
 	}
 	flags["keyring"] = []string{keyring}
-	return config.Load(flags, environ, file)
+	return settings.Load(flags, environ, file)
 }
 
 // scratchDir creates a temporary directory. A container may have no /tmp, so it falls back to the data directory,

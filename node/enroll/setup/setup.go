@@ -18,7 +18,7 @@ import (
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
 	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/enroll/membership"
-	config "github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // Options are the choices of the user.
@@ -119,7 +119,7 @@ func (m *machine) found(ctx context.Context) (_ Result, err error) {
 }
 
 // checkNoSplit refuses to give a certificate to a member of a mesh whose other nodes could then no longer reach it.
-func (m *machine) checkNoSplit(cfg *config.Config, keepsKey bool) error {
+func (m *machine) checkNoSplit(cfg *settings.Config, keepsKey bool) error {
 	wasInterrupted := exists(cfg.MeshTLS.Key) // the keyring is then from an earlier init
 	// Only "backup restore" writes a record before the first start. The seeds are then those of the lost mesh.
 	isRestored := exists(m.inDataDir(meshrecord.File)) && !exists(m.inDataDir("identity.json"))
@@ -168,7 +168,7 @@ func Join(ctx context.Context, token enroll.Token, o Options) (Result, error) {
 }
 
 // checkMember returns the configuration of a member, if it belongs to the mesh that issued the token.
-func (m *machine) checkMember(ctx context.Context, token enroll.Token) (config.Config, error) {
+func (m *machine) checkMember(ctx context.Context, token enroll.Token) (settings.Config, error) {
 	member, cfg, err := m.readMember()
 	if err != nil {
 		return cfg, err
@@ -273,7 +273,7 @@ func (m *machine) accept(ctx context.Context, g *enroll.Grant, id *enroll.Identi
 
 // configure prepares the settings for new credentials, and returns the configuration that the node will have. The
 // user's flags override the values from the mesh.
-func (m *machine) configure(fromMesh map[string][]string) (config.Config, error) {
+func (m *machine) configure(fromMesh map[string][]string) (settings.Config, error) {
 	values := map[string][]string{}
 	maps.Copy(values, fromMesh)
 	maps.Copy(values, m.options.Flags)
@@ -292,7 +292,7 @@ func (m *machine) configure(fromMesh map[string][]string) (config.Config, error)
 		m.settings.remove("mesh-ca") // join moves the file aside
 	}
 	if err := m.apply(values); err != nil {
-		return config.Config{}, err
+		return settings.Config{}, err
 	}
 	m.settings.remove("mesh-cert")
 	m.settings.remove("mesh-key")
@@ -317,7 +317,7 @@ func (m *machine) value(flag string) string {
 // apply changes settings in memory. A setting that the membership record keeps is written to an existing settings
 // file only if that file has another value. A file that comes from a template therefore stays as it is.
 func (m *machine) apply(values map[string][]string) error {
-	for _, s := range config.Settings() { // in a fixed order
+	for _, s := range settings.Settings() { // in a fixed order
 		given := values[s.Flag]
 		switch {
 		case given == nil, s.Flag == "data-dir" && m.leavesDataDirToEnvironment():
@@ -358,7 +358,7 @@ func (m *machine) checkExternalCA(path string) error {
 }
 
 // check returns the configuration that the node will have with the edited settings and the membership record.
-func (m *machine) check() (config.Config, error) {
+func (m *machine) check() (settings.Config, error) {
 	flags := map[string][]string{"data-dir": {m.dataDir}, "mesh-auto": {"true"}}
 	for flag, value := range m.record.Settings {
 		if value != "" && m.settings.get(flag) == "" {

@@ -12,7 +12,7 @@ import (
 	"github.com/meshgw/meshgw/node/routes"
 )
 
-// CheckService is called by other nodes: see table.Routes.ServeCheck.
+// CheckService is called by other nodes: see routes.Routes.ServeCheck.
 const CheckService = "check-routes"
 
 // CheckMesh asks all nodes whether they could serve the table after Apply. It changes nothing.
@@ -25,7 +25,7 @@ func (m checkedRoutes) CheckMesh(ctx context.Context, doc []byte, o api.ApplyOpt
 	return askNodes(ctx, m.callAll, question), nil
 }
 
-// askNodes asks all nodes the question of table.Routes.CheckRequest.
+// askNodes asks all nodes the question of routes.Routes.CheckRequest.
 func askNodes(ctx context.Context, callAll calls.Caller, question []byte) (all api.RoutesCheck) {
 	for _, r := range callAll(ctx, CheckService, question) {
 		all.Nodes = append(all.Nodes, checkOf(r))

@@ -41,7 +41,7 @@ type Member struct {
 	Self     bool
 }
 
-// Routes makes and applies tables with the changes of a trial in them. table.Routes implements it.
+// Routes makes and applies tables with the changes of a trial in them. routes.Routes implements it.
 type Routes interface {
 	Candidate(changes []trial.Change) (*routetable.Table, error)
 	ApplyTrial(changes []trial.Change, author, message string) (api.Applied, error)

@@ -1,8 +1,3 @@
-// Package states has the table of a node's replicated states. A Row describes one state. For each row, the
-// Table registers the state with gossip, loads and saves its file, and encrypts the file again after a key
-// rotation. The Table also lists the states that a node must fetch before it is ready.
-//
-// The rows of the node are in node/states.go. A feature adds its own rows.
 package saved
 
 import (
@@ -17,7 +12,13 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// State is a gossip.State, which documents the methods. It is repeated here so that a feature does not have to
+// This file has the table of a node's replicated states. A Row describes one state. For each row, the Table registers
+// the state with gossip, loads and saves its file, and encrypts the file again after a key rotation. The Table also
+// lists the states that a node must fetch before it is ready.
+//
+// The rows of the node are in node/states.go. A feature adds its own rows.
+
+// RowState is a gossip.State, which documents the methods. It is repeated here so that a feature does not have to
 // import gossip.
 type RowState interface {
 	Digest() []byte

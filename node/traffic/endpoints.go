@@ -1,8 +1,3 @@
-// Package endpointtraffic reports the requests, errors and latency of each endpoint, for one node or for the whole mesh.
-// Begin with reports.go.
-//
-// It adds no work to a request, because it samples the counters that outlier detection keeps anyway. It adds nothing to
-// gossip either: a node asks the other nodes for their counts only when a user wants to see them.
 package traffic
 
 import (
@@ -20,7 +15,12 @@ import (
 	"github.com/meshgw/meshgw/node/members/calls"
 )
 
-// Service is called by other nodes and answered by Reports.Serve. It takes a query and returns the node's nodeCounts.
+// This file reports the requests, errors and latency of each endpoint, for one node or for the whole mesh.
+//
+// It adds no work to a request, because it samples the counters that outlier detection keeps anyway. It adds nothing
+// to gossip either: a node asks the other nodes for their counts only when a user wants to see them.
+
+// EndpointService is called by other nodes and answered by EndpointReports.Serve. It takes a query and returns the node's endpointCounts.
 const EndpointService = "endpoint-traffic"
 
 const (
@@ -32,20 +32,20 @@ const (
 // Endpoints calls visit for every address of every endpoint of this node. region is empty if the endpoint is in all regions.
 type Endpoints func(visit func(upstream, region string, e *failover.Endpoint))
 
-// Config is what the reports need of their node.
+// EndpointConfig is what the reports need of their node.
 type EndpointConfig struct {
 	Endpoints Endpoints
 	Members   func() int // returns the number of members of the mesh
 	CallAll   calls.Caller
 }
 
-// Reports implements admin.EndpointTrafficReports, and is safe for concurrent use.
+// EndpointReports implements admin.EndpointTrafficReports, and is safe for concurrent use.
 type EndpointReports struct {
 	cfg     EndpointConfig
 	counter counter
 }
 
-// New returns reports that are empty until Run runs.
+// NewEndpointReports returns reports that are empty until Run runs.
 func NewEndpointReports(cfg EndpointConfig) *EndpointReports {
 	return &EndpointReports{cfg: cfg, counter: counter{addresses: map[*failover.Endpoint]*samples{}}}
 }
@@ -61,14 +61,14 @@ type query struct {
 	Most      int      `json:"most"`                // maximum number of endpoints; the busiest are kept
 }
 
-// nodeCounts is the response to a query.
-type endpointtrafficNodeCounts struct {
+// endpointCounts is the response to a query.
+type endpointCounts struct {
 	Seconds   float64 `json:"seconds"` // length of the window, which is shorter after a start
 	Endpoints []count `json:"endpoints"`
 	Omitted   int     `json:"omitted,omitzero"` // endpoints beyond query.Most
 }
 
-// Serve answers calls of Service.
+// Serve answers calls of EndpointService.
 func (r *EndpointReports) Serve(request []byte) ([]byte, error) {
 	var q query
 	if err := json.Unmarshal(request, &q); err != nil {
@@ -84,13 +84,13 @@ func (r *EndpointReports) EndpointTraffic(
 	upstreams []string,
 ) (api.EndpointTraffic, error) {
 	if !mesh {
-		return sum([]endpointtrafficNodeCounts{r.counter.counts(query{upstreams, maxCounts})}, []api.Unanswered{}), nil
+		return sum([]endpointCounts{r.counter.counts(query{upstreams, maxCounts})}, []api.Unanswered{}), nil
 	}
 	request, err := json.Marshal(query{upstreams, max(minNodeShare, maxCounts/max(1, r.cfg.Members()))})
 	if err != nil {
 		return api.EndpointTraffic{}, err
 	}
-	nodes, unanswered := calls.Values[endpointtrafficNodeCounts](r.cfg.CallAll(ctx, EndpointService, request))
+	nodes, unanswered := calls.Values[endpointCounts](r.cfg.CallAll(ctx, EndpointService, request))
 	for i, u := range unanswered {
 		if oldernodes.LacksService(u.Reason, EndpointService) {
 			unanswered[i].Reason = "its version of meshgw does not count the requests of each endpoint"
@@ -100,7 +100,7 @@ func (r *EndpointReports) EndpointTraffic(
 }
 
 // sum adds the counts of several nodes.
-func sum(nodes []endpointtrafficNodeCounts, unanswered []api.Unanswered) api.EndpointTraffic {
+func sum(nodes []endpointCounts, unanswered []api.Unanswered) api.EndpointTraffic {
 	t := api.EndpointTraffic{Nodes: len(nodes), Endpoints: []api.EndpointRates{}, Unanswered: unanswered}
 	sums := map[key]*meshCount{}
 	for _, n := range nodes {

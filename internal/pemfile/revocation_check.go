@@ -1,5 +1,3 @@
-// Package revocation checks certificate chains against certificate revocation lists (RFC 5280, section 5).
-// As in nginx and Envoy, every CA that has signed a certificate of the chain must have a current list.
 package pemfile
 
 import (
@@ -13,10 +11,13 @@ import (
 	"time"
 )
 
+// This file checks certificate chains against certificate revocation lists (RFC 5280, section 5). As in nginx and
+// Envoy, every CA that has signed a certificate of the chain must have a current list.
+
 // ErrNoCurrentList means that a CA has no list or only an expired list, so that none of its certificates is accepted.
 var ErrNoCurrentList = errors.New("no current revocation list")
 
-// Lists are the revocation lists of one file. They are safe for concurrent use.
+// Revocations are the revocation lists of one file. They are safe for concurrent use.
 type Revocations struct {
 	byIssuer map[string][]*list
 }
@@ -27,7 +28,7 @@ type list struct {
 	signer  atomic.Pointer[x509.Certificate] // the CA whose signature was verified, so that a long list is hashed only once
 }
 
-// Parse reads the content of a PEM or DER file. Errors begin with name.
+// ParseRevocations reads the content of a PEM or DER file. Errors begin with name.
 func ParseRevocations(name string, data []byte) (*Revocations, error) {
 	found, err := RevocationLists(name, data)
 	if err != nil {
@@ -112,7 +113,7 @@ func errRevoked(cert *x509.Certificate) error {
 	return fmt.Errorf("the certificate %q with serial number %X is revoked", cert.Subject, cert.SerialNumber)
 }
 
-// issuerOf returns the key of a certificate's issuer in Lists.byIssuer.
+// issuerOf returns the key of a certificate's issuer in Revocations.byIssuer.
 func issuerOf(cert *x509.Certificate) string {
 	var name pkix.RDNSequence
 	_, _ = asn1.Unmarshal(cert.RawIssuer, &name) // no list is found for a name that cannot be read

@@ -1,5 +1,3 @@
-// Package credentialfiles follows the files from which a node reads its certificates and its first gossip keys.
-// Another program, such as a kubelet, may replace these files while the node runs.
 package keystore
 
 import (
@@ -16,7 +14,7 @@ import (
 
 const certificateInterval = 5 * time.Second
 
-// Certificates returns the certificates, keys and CAs that the settings name. It leaves out automatic mesh
+// CertificateFiles returns the certificates, keys and CAs that the settings name. It leaves out automatic mesh
 // certificates, which the node replaces itself.
 func CertificateFiles(cfg *settings.Config) []string {
 	paths := []string{cfg.Listen.ClientCA, cfg.AdminTLS.Cert, cfg.AdminTLS.Key, cfg.AdminTLS.ClientCA}

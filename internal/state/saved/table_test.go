@@ -28,14 +28,14 @@ func (r *register) Merge(data []byte) error {
 	return nil
 }
 
-type statesDir map[string][]byte
+type mapDir map[string][]byte
 
-func (d statesDir) Read(name string) ([]byte, error)     { return d[name], nil }
-func (d statesDir) Write(name string, data []byte) error { d[name] = data; return nil }
-func (d statesDir) SetAside(name string, _ error)        { delete(d, name) }
-func (d statesDir) Exists(name string) bool              { return d[name] != nil }
-func (d statesDir) Remove(name string)                   { delete(d, name) }
-func (d statesDir) Rename(_, _ string) error             { return errors.ErrUnsupported }
+func (d mapDir) Read(name string) ([]byte, error)     { return d[name], nil }
+func (d mapDir) Write(name string, data []byte) error { d[name] = data; return nil }
+func (d mapDir) SetAside(name string, _ error)        { delete(d, name) }
+func (d mapDir) Exists(name string) bool              { return d[name] != nil }
+func (d mapDir) Remove(name string)                   { delete(d, name) }
+func (d mapDir) Rename(_, _ string) error             { return errors.ErrUnsupported }
 
 // mesh "encrypts" by putting the key before the data.
 type mesh struct{ key string }
@@ -51,7 +51,7 @@ func (m *mesh) Unseal(file []byte) ([]byte, error) {
 	return data, nil
 }
 
-func statesOpen(t *testing.T, d statesDir, m *mesh) (*saved.Table, *saved.State) {
+func openTable(t *testing.T, d mapDir, m *mesh) (*saved.Table, *saved.State) {
 	t.Helper()
 	table, state := saved.NewTable(true), saved.New("file", new(register), func() {})
 	if err := errors.Join(table.Add(saved.Row{Name: "row", State: state, File: state.File, Encrypted: true}), table.Open(d, m, func(string) saved.Mesh { return saved.Mesh{} }, zerolog.Nop())); err != nil {
@@ -63,8 +63,8 @@ func statesOpen(t *testing.T, d statesDir, m *mesh) (*saved.Table, *saved.State)
 func TestARowIsSavedResealedAndLoaded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		d, m := statesDir{}, &mesh{"old:"}
-		table, state := statesOpen(t, d, m)
+		d, m := mapDir{}, &mesh{"old:"}
+		table, state := openTable(t, d, m)
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() { table.Run(ctx) })
@@ -81,7 +81,7 @@ func TestARowIsSavedResealedAndLoaded(t *testing.T) {
 		if err := table.Reseal(); err != nil {
 			t.Fatal(err)
 		}
-		if _, again := statesOpen(t, d, m); string(again.Snapshot()) != "value" {
+		if _, again := openTable(t, d, m); string(again.Snapshot()) != "value" {
 			t.Errorf("after a restart with the new key the state is %q", again.Snapshot())
 		}
 	})

@@ -11,13 +11,16 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// Tree finds the limit for a descriptor. The zero value is empty. L is the type of limits.
+// This file finds the limit for a descriptor of Envoy's rate limit service. The service itself is in package
+// ratelimits.
+
+// DescriptorTree finds the limit for a descriptor. The zero value is empty. L is the type of limits.
 //
 // Each entry of a descriptor is looked up with its value, then among the patterns, then by its key alone. There is no
 // way back: a descriptor that goes on after the last level, or ends before it, has no limit. So does Envoy's own service.
 type DescriptorTree[L any] struct{ domains map[string]*level[L] }
 
-// Entry is one key of a descriptor with its value.
+// DescriptorEntry is one key of a descriptor with its value.
 type DescriptorEntry = struct{ Key, Value []byte }
 
 // level has what may follow in a descriptor.

@@ -86,7 +86,7 @@ func (c *counter) sample(endpoints Endpoints) {
 }
 
 // counts returns the counts of the endpoints that q selects, with the addresses of each host name added up.
-func (c *counter) counts(q query) endpointtrafficNodeCounts {
+func (c *counter) counts(q query) endpointCounts {
 	wanted := map[string]bool{}
 	for _, name := range q.Upstreams {
 		wanted[name] = true
@@ -105,7 +105,7 @@ func (c *counter) counts(q query) endpointtrafficNodeCounts {
 		return cmp.Or(cmp.Compare(b.Requests, a.Requests), a.compare(b.key))
 	})
 	kept := min(len(busiest), max(q.Most, 0))
-	return endpointtrafficNodeCounts{Seconds: seconds, Endpoints: busiest[:kept], Omitted: len(busiest) - kept}
+	return endpointCounts{Seconds: seconds, Endpoints: busiest[:kept], Omitted: len(busiest) - kept}
 }
 
 func (c count) add(s *samples) count {

@@ -1,5 +1,3 @@
-// Package urlquery finds, removes and masks the parameters of a raw query. It compares decoded names, and leaves the
-// other parameters exactly as the client has written them. No function modifies its arguments.
 package message
 
 import (
@@ -7,7 +5,10 @@ import (
 	"net/url"
 )
 
-// Split returns a query without the parameters whose names match, and a query with only those parameters. If no name
+// This file finds, removes and masks the parameters of a raw query. It compares decoded names, and leaves the other
+// parameters exactly as the client has written them. No function modifies its arguments.
+
+// SplitQuery returns a query without the parameters whose names match, and a query with only those parameters. If no name
 // matches, it returns query and nil without copying.
 func SplitQuery(query []byte, matches func(name []byte) bool) (others, matching []byte) {
 	if !has(query, matches) {
@@ -23,7 +24,7 @@ func SplitQuery(query []byte, matches func(name []byte) bool) (others, matching 
 	return bytes.TrimPrefix(others, []byte("&")), matching[1:]
 }
 
-// Value returns the decoded value of the first parameter with a name, and the number of such parameters.
+// QueryValue returns the decoded value of the first parameter with a name, and the number of such parameters.
 func QueryValue(query []byte, name string) (value []byte, count int) {
 	for rest := query; len(rest) > 0; {
 		var pair []byte
@@ -39,7 +40,7 @@ func QueryValue(query []byte, name string) (value []byte, count int) {
 	return decode(value), count
 }
 
-// Mask returns a URL or a request target in which the parameters whose names match have the value REDACTED.
+// MaskQuery returns a URL or a request target in which the parameters whose names match have the value REDACTED.
 func MaskQuery(address []byte, matches func(name []byte) bool) []byte {
 	path, query := CutByte(address, '?')
 	if !has(query, matches) {

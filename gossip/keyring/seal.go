@@ -1,4 +1,3 @@
-// Package sealed encrypts files with a gossip key, so that a copy of a file alone does not reveal its content.
 package keyring
 
 import (
@@ -11,6 +10,8 @@ import (
 
 	"github.com/meshgw/meshgw/gossip/stream"
 )
+
+// This file encrypts files with a gossip key, so that a copy of a file alone does not reveal its content.
 
 // header begins the files that Seal returns. The ID of the key follows.
 const header = "meshgw sealed file 1\n"

@@ -1,5 +1,3 @@
-// Package claimcheck decides whether verified claims meet the requirements of a route. The authentication methods
-// jwt, login and introspect share it.
 package credentials
 
 import (
@@ -7,13 +5,16 @@ import (
 	"strings"
 )
 
+// This file decides whether verified claims meet the requirements of a route. The authentication methods jwt, login
+// and introspect share it.
+
 // Claims are the verified claims of a user or a token.
 type Claims interface {
 	// Claim returns the values of a claim, or nil if the claim is absent.
 	Claim(name string) []string
 }
 
-// Rules are the requirements of a route. The zero value accepts all claims.
+// ClaimRules are the requirements of a route. The zero value accepts all claims.
 type ClaimRules struct {
 	Require              map[string][]string // the allowed values of each claim
 	EmailDomains         []string            // such as example.com or *.example.com; if empty, no address is needed

@@ -8,7 +8,7 @@ import (
 // gracePeriod is how long a tunnel may stay open after its route was deleted.
 const gracePeriod = 5 * time.Minute
 
-// Registry has the open tunnels by route. A tunnel whose route is deleted is closed after
+// Tunnels has the open tunnels by route. A tunnel whose route is deleted is closed after
 // gracePeriod, unless the route comes back. Other changes of the route table do not affect
 // tunnels. A tunnel that another gateway forwards is closed there. The zero value is ready
 // for use.
@@ -52,7 +52,7 @@ func (r *Tunnels) RoutesChanged(exists func(route string) bool) {
 	}
 }
 
-// closeUnless stops or starts the timer that closes the tunnel. Registry.mu is held.
+// closeUnless stops or starts the timer that closes the tunnel. Tunnels.mu is held.
 func (t *tunnel) closeUnless(hasRoute bool) {
 	switch {
 	case !hasRoute && t.timer == nil:

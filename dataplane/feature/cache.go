@@ -1,11 +1,11 @@
-// Package bounded is a cache for the features of a node. Its size is limited, and counts against the node's
-// memory budget.
 package feature
 
 import (
 	"sync"
 	"time"
 )
+
+// This file has a cache for the features of a node. Its size is limited, and counts against the node's memory budget.
 
 const (
 	maxBytes      = 16 << 20 // the usual limit of a cache, however large the budget is
@@ -34,14 +34,14 @@ func (e *entry[V]) hasExpired(now time.Time) bool {
 	return !e.expires.IsZero() && !now.Before(e.expires)
 }
 
-// New returns a cache that holds at most 16 MiB, and at most the memory budget divided by divisor. All caches of
-// a feature together should not take more than an eighth of the budget. A feature's constructor may call New, but
+// NewCache returns a cache that holds at most 16 MiB, and at most the memory budget divided by divisor. All caches of
+// a feature together should not take more than an eighth of the budget. A feature's constructor may call NewCache, but
 // Put needs host.Proxy.
 func NewCache[V any](host *Host, divisor int64) *Cache[V] {
 	return NewCacheUpTo[V](host, divisor, maxBytes)
 }
 
-// NewUpTo is New for a cache that holds at most the given number of bytes instead of 16 MiB.
+// NewCacheUpTo is NewCache for a cache that holds at most the given number of bytes instead of 16 MiB.
 func NewCacheUpTo[V any](host *Host, divisor, most int64) *Cache[V] {
 	return &Cache[V]{host: host, divisor: divisor, most: most, entries: map[string]entry[V]{}}
 }

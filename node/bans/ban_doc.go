@@ -1,8 +1,0 @@
-// Package ban keeps the list of banned clients that all nodes of the mesh share.
-//
-// List is the replicated list. Its operations are in list.go, and its messages and snapshots are in
-// state.go. ended.go keeps expired bans from coming back. ban.go defines a single ban and its encoding.
-// Set is a copy of the list for fast lookups on the request path.
-//
-// The package is pure: it takes the current time as an argument, and sends nothing itself.
-package bans
