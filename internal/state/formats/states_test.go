@@ -134,7 +134,7 @@ func (s *schema) nodes(t *testing.T) {
 	report := s.expect(t, "Node", at(s.decode(t, "Map", changes), "records", "value").Bytes(), `
 		name: "Name" incarnation: 11 region: "Region" zone: "Zone" weight: 6 build: "Build" started_at: 9 phase: "Phase"
 		listen_http: "HTTP" listen_https: "HTTPS" listen_mesh: "Mesh" listen_admin: "Admin" listen_gossip: "Gossip" listen_rpc: "RPC"
-		listeners: "Listeners" authority: "Authority" reports: 7 limit_messages: 13
+		listeners: "Listeners" authority: "Authority" reports: 7 limit_messages: 10
 		load_cpu: 3 load_inflight: 8 load_requests_per_second: 17 load_descriptors: 11
 		routes_version: 7 routes_digest: "Digest" routes_applied_at: 9 routes_held: 4 routes_held_reason: "HeldReason"
 		routes_refused: "Refused" routes_brings: 6 routes_file: "File" routes_set_aside: "SetAside"

@@ -3,7 +3,7 @@
 //
 // Each report belongs to an incarnation, which is a number that counts the starts of a node. A report
 // from an earlier incarnation cannot replace it. A Roster (roster.go) is a gossip.State that holds each
-// report as a Node (node.go, codec.go).
+// report as a Report (report.go, codec.go).
 //
 // After a route change, a Tally (tally.go) tracks which nodes serve the change, so that the nodes do
 // not all have to report to each other. drainrequest.go defines the requests with which one node takes
