@@ -3,7 +3,6 @@ package failover
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -26,24 +25,6 @@ const (
 	EWMA
 	ConsistentHash // the same endpoint for the same key; see also NewBoundedBalancer
 )
-
-// ParsePolicy returns the policy that a route file calls name. An empty name is
-// LeastRequest, the default.
-func ParsePolicy(name string) (Policy, error) {
-	switch name {
-	case "", "least_request":
-		return LeastRequest, nil
-	case "round_robin":
-		return RoundRobin, nil
-	case "random":
-		return Random, nil
-	case "ewma":
-		return EWMA, nil
-	case "consistent_hash":
-		return ConsistentHash, nil
-	}
-	return 0, fmt.Errorf("unknown balance policy %q", name)
-}
 
 // Candidate is an endpoint for a Balancer. Weight is relative to the other candidates;
 // an endpoint of weight 0 is drained and gets no requests.

@@ -320,17 +320,6 @@ func TestEndpointKeepsToItsSettings(t *testing.T) {
 }
 
 func TestWordsOfTheRouteFile(t *testing.T) {
-	for name, want := range policies() {
-		if got, err := failover.ParsePolicy(name); got != want || err != nil {
-			t.Errorf("ParsePolicy(%q) = %v, %v", name, got, err)
-		}
-	}
-	if got, err := failover.ParsePolicy(""); got != failover.LeastRequest || err != nil {
-		t.Errorf("the default policy is %v, %v", got, err)
-	}
-	if _, err := failover.ParsePolicy("fastest"); err == nil {
-		t.Error("an unknown policy was accepted")
-	}
 	for want := failover.Critical; want <= failover.Low; want++ {
 		if got, err := failover.ParsePriority(want.String()); got != want || err != nil {
 			t.Errorf("ParsePriority(%q) = %v, %v", want, got, err)

@@ -16,11 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/test/poll"
@@ -135,7 +132,7 @@ func TestWithoutAGossipKeyABackupLeavesOutTheEncryptedStatesAndSaysSo(t *testing
 	var b *backup.Backup
 	whileRunning(t, configWithACME(t), func(n *Node) {
 		askNode(t, n.addresses.All().Admin+"/v1/tenants/acme", `{"plan": "pro"}`)
-		n.automatic.certificates.Store().SetAccount("private-account")
+		n.automatic.certificates.Store().SetAccount(time.Now(), "private-account")
 		file, err := downloadBackup(t, n)
 		b = parseBackup(t, file, err)
 		if bytes.Contains(file, []byte("private-account")) || !strings.Contains(fmt.Sprint(b.Warnings), certificatesState) {
@@ -236,7 +233,7 @@ func TestTheTimeOfTheLastBackupOutlastsARestart(t *testing.T) {
 // isCompleteAtStart starts and stops a node. An incomplete node has to name the damaged file of the tenants.
 func isCompleteAtStart(t *testing.T, cfg settings.Config) bool {
 	t.Helper()
-	n := New(cfg, "test", logs.Plain(zerolog.Nop()))
+	n := New(cfg, "test", noLog())
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)

@@ -12,10 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/meshgw/meshgw/internal/state/datastate"
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/test/poll"
@@ -157,7 +154,7 @@ func startInState(t *testing.T, state datastate.State) *Node {
 // startUnready starts a node that runs until the test ends, and does not wait for it to become ready.
 func startUnready(t *testing.T, cfg settings.Config) *Node {
 	t.Helper()
-	n := New(cfg, "test", logs.Plain(zerolog.Nop()))
+	n := New(cfg, "test", noLog())
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()

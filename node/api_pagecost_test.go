@@ -25,7 +25,7 @@ func BenchmarkPageOfALargeMesh(b *testing.B) {
 			counts.Series(fmt.Sprint("route-", r)).AddRequest(telemetry.Request{Took: time.Duration(1+i%300) * time.Millisecond, Status: 200, Out: 5000})
 		}
 	}
-	counts.Advance()
+	counts.Advance(time.Time{})
 	b.Run("traffic", func(b *testing.B) {
 		var query []byte
 		page := traffic.New(traffic.Config{Members: func() int { return 100 }, CallAll: func(_ context.Context, _ string, request []byte) []calls.Result {

@@ -5,16 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/meshgw/meshgw/internal/telemetry"
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/settings"
 )
 
 func TestTheNewestRecordsOfAReusedIDAreShown(t *testing.T) {
 	const newest = maxRecordsPerID + 10
-	n := New(settings.Config{}, "test", logs.Plain(zerolog.Nop()))
+	n := New(settings.Config{}, "test", noLog())
 	n.observability = &observability{requests: telemetry.NewRing(0, 0)}
 	for version := range uint64(newest + 1) {
 		n.observability.requests.Put(&telemetry.Record{RequestID: []byte("again"), Start: time.Now(), Status: http.StatusOK, Version: version}, false)

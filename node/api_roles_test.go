@@ -9,10 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/rs/zerolog"
-
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 )
 
 func TestEveryCallAnswersEveryRoleAsInRelease070(t *testing.T) {
@@ -49,7 +45,7 @@ func startWithRoles(t *testing.T, roles []string) string {
 	if err := os.WriteFile(cfg.AdminTokensFile, tokens, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	n := New(cfg, "test", logs.Plain(zerolog.Nop()))
+	n := New(cfg, "test", noLog())
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()

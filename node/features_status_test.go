@@ -5,15 +5,12 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/rs/zerolog"
-
 	"github.com/meshgw/meshgw/dataplane/feature"
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 )
 
 func TestTheStatusShowsWhatFeaturesReport(t *testing.T) {
 	t.Parallel()
-	n := New(testNodeConfig(t, "127.0.0.1"), "test", logs.Plain(zerolog.Nop()))
+	n := New(testNodeConfig(t, "127.0.0.1"), "test", noLog())
 	n.features.all = []feature.Feature{
 		{Name: "busy", Status: func() any { return map[string]int{"entries": 3} }},
 		{Name: "idle", Status: func() any { return nil }},

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane/exchange"
@@ -20,7 +19,6 @@ import (
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/state/saved"
 
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/test/poll"
@@ -105,7 +103,7 @@ func mottoFeature(host *feature.Host) feature.Feature {
 func startWithMotto(t *testing.T, cfg settings.Config) (at api.Listen, stop func()) {
 	t.Helper()
 	cfg.Insecure = true
-	n := New(cfg, "test", logs.Plain(zerolog.Nop()))
+	n := New(cfg, "test", noLog())
 	n.features.all = []feature.Feature{mottoFeature(&n.features.host)}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)

@@ -7,19 +7,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/settings"
 )
 
 func TestAWallClockIsSetWrongOnlyWhereThatIsAllowed(t *testing.T) {
-	n := New(settings.Config{}, "test", logs.Plain(zerolog.Nop()))
+	n := New(settings.Config{}, "test", noLog())
 	if p, ok := errors.AsType[*api.Problem](n.SetClock(time.Hour)); !ok || p.Status != http.StatusForbidden {
 		t.Errorf("a node without --allow-chaos answers %v", p)
 	}
-	n = New(settings.Config{AllowChaos: true}, "test", logs.Plain(zerolog.Nop()))
+	n = New(settings.Config{AllowChaos: true}, "test", noLog())
 	if err := n.SetClock(time.Hour); err != nil || n.self.skew.Load() != int64(time.Hour) {
 		t.Errorf("with it: %v, %v", err, time.Duration(n.self.skew.Load()))
 	}

@@ -7,10 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/settings"
 )
@@ -43,7 +40,7 @@ func TestOpenAPIMatchesTheResponsesOfAnEnrolledNode(t *testing.T) {
 	t.Parallel()
 	cfg := testNodeConfig(t, "127.0.0.1")
 	foundMesh(t, &cfg)
-	n := New(cfg, "test", logs.Plain(zerolog.Nop()))
+	n := New(cfg, "test", noLog())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(t.Context()) }()
 	t.Cleanup(func() {

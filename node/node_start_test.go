@@ -12,7 +12,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/internal/state/datadir"
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/routes"
 	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/routetable"
@@ -32,7 +31,7 @@ func TestANodeThatCannotOpenItsPortsDoesNotStoreItsRouteFile(t *testing.T) {
 	if err := os.WriteFile(cfg.RoutesFile, []byte("routes: [{name: all, respond: {status: 200}}]"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := New(cfg, "test", logs.Plain(zerolog.Nop())).Run(t.Context()); !errors.Is(err, syscall.EADDRINUSE) {
+	if err := New(cfg, "test", noLog()).Run(t.Context()); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Fatalf("got error %v, want address in use", err)
 	}
 	dir, err := datadir.Open(cfg.DataDir, zerolog.Nop())

@@ -6,9 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rs/zerolog"
-
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/routes"
 	"github.com/meshgw/meshgw/test/meshtest"
 )
@@ -32,7 +29,7 @@ func TestANodeStopsWhileItSearchesForTheMesh(t *testing.T) {
 				}
 				defer silent.Close()
 				host := network.Host("10.0.0.1")
-				n := New(cfg, "test", logs.Plain(zerolog.Nop())).WithEnvironment(Environment{Gossip: host, Listen: host.ListenStream})
+				n := New(cfg, "test", noLog()).WithEnvironment(Environment{Gossip: host, Listen: host.ListenStream})
 				ctx, stop := context.WithCancel(t.Context())
 				defer stop()
 				ended := make(chan error, 1)

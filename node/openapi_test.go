@@ -13,10 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rs/zerolog"
-
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/routetable/routefile"
 	"github.com/meshgw/meshgw/test/repo"
 )
@@ -30,7 +27,7 @@ func startForOpenAPI(t *testing.T, name string, join ...string) (n *Node, stop f
 	if err := os.WriteFile(cfg.Gossip.KeyringFile, []byte(`["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="]`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	n = New(cfg, "test", logs.Plain(zerolog.Nop()))
+	n = New(cfg, "test", noLog())
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()

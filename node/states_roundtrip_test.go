@@ -144,8 +144,8 @@ func (g generator) checkRoundTrip(t *rapid.T, row saved.Row) {
 // digestOfEntries leaves out the seen writes of a tracked map, which only a peer with such a digest gets.
 func digestOfEntries(state saved.RowState) []byte {
 	digest := state.Digest()
-	if crdt.IsShort(digest) {
-		_, _, size := protowire.ConsumeField(digest)
+	const fieldSummary = 2 // begins a short digest of package crdt
+	if field, kind, size := protowire.ConsumeField(digest); field == fieldSummary && kind == protowire.BytesType {
 		return digest[:size]
 	}
 	return digest
@@ -348,7 +348,7 @@ func writeCertificate(t *rapid.T, node testNode, state saved.RowState) {
 	end := now.Add(time.Hour)
 	switch rapid.IntRange(0, 3).Draw(t, "change") {
 	case 0:
-		store.SetAccount("account-of-" + node.id)
+		store.SetAccount(time.Now(), "account-of-"+node.id)
 	case 1:
 		life := issuance.Life{From: now, Until: end, Renew: end, Ordered: now}
 		store.Succeed(node.name, name, issuance.Certificate{Life: life})

@@ -14,12 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/rotating"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/settings"
 )
 
@@ -32,7 +29,7 @@ func whileRunning(t *testing.T, cfg settings.Config, do func(n *Node)) {
 // whileRunningIn is like whileRunning, but gives the node an environment.
 func whileRunningIn(t *testing.T, cfg settings.Config, env Environment, do func(n *Node)) {
 	t.Helper()
-	n := New(cfg, "test", logs.Plain(zerolog.Nop())).WithEnvironment(env)
+	n := New(cfg, "test", noLog()).WithEnvironment(env)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
@@ -64,7 +61,7 @@ func addEntry(t *testing.T, n *Node, row saved.Row, text string) (marker []byte)
 	case secretsState:
 		_, err = n.secrets.PutSecret(api.SecretRequest{Name: text, Content: "x"}, "")
 	case certificatesState:
-		n.automatic.certificates.Store().SetAccount(text)
+		n.automatic.certificates.Store().SetAccount(time.Now(), text)
 	case "login-keys":
 		keys := rotating.New(rotating.Config{Now: time.Now, Push: func(string) {}})
 		marker = keys.Seal("", nil)[:12] // the ID of the key
@@ -120,7 +117,7 @@ func TestEveryEncryptedStateOutlivesStartsWithAWrongGossipKey(t *testing.T) {
 			for _, letter := range []string{"x", "y"} {
 				wrong := withGossipKey(t, cfg, letter)
 				if withIrreplaceable {
-					err := New(wrong, "test", logs.Plain(zerolog.Nop())).Run(t.Context())
+					err := New(wrong, "test", noLog()).Run(t.Context())
 					if err == nil || !strings.Contains(err.Error(), "not in the keyring") {
 						t.Fatalf("the start with a wrong key ended with %v", err)
 					}

@@ -40,9 +40,6 @@ func (m month) start() time.Time {
 
 func (m month) end() time.Time { return (m + 1).start() }
 
-// MonthEnd returns when the calendar month of wallTime ends, in UTC.
-func MonthEnd(wallTime time.Time) time.Time { return monthAt(wallTime).end() }
-
 // KeyAt is like Key, but the key of a monthly quota is that of the month of wallTime.
 func (s *Secret) KeyAt(l *Limit, subject []byte, wallTime time.Time) Key {
 	if !l.Monthly {

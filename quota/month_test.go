@@ -128,7 +128,7 @@ func TestEachMonthHasKeysOfItsOwn(t *testing.T) {
 	seen := map[quota.Key]bool{}
 	for i := range 40 {
 		start := time.Date(2027, time.Month(1+i), 1, 0, 0, 0, 0, time.UTC)
-		end := quota.MonthEnd(start)
+		end := start.AddDate(0, 1, 0)
 		key := secret.KeyAt(l, []byte("acme"), start)
 		lastMoment := end.Add(-time.Nanosecond).In(time.FixedZone("east", 14*3600))
 		if seen[key] || secret.KeyAt(l, []byte("acme"), lastMoment) != key {

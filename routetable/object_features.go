@@ -9,11 +9,11 @@ import (
 	"github.com/meshgw/meshgw/routetable/cachespec"
 	"github.com/meshgw/meshgw/routetable/check"
 	"github.com/meshgw/meshgw/routetable/loginspec"
-	filesspec "github.com/meshgw/meshgw/routetable/staticfilesspec"
+	"github.com/meshgw/meshgw/routetable/staticfilesspec"
 )
 
 // featureConfig is the configuration of a feature: a field of Route or Auth that points to a struct
-// of another package, internal/features/NAME/spec. Both methods name fields by their path below the
+// of another package, routetable/NAMEspec. Both methods name fields by their path below the
 // feature's key, and an empty path is the key itself.
 type featureConfig interface {
 	// Validate reports every mistake in the configuration.
@@ -159,9 +159,9 @@ type (
 	// FeatureBytes is Bytes in the configuration of a feature.
 	FeatureBytes = values.Bytes
 	// Files serves static files from a directory.
-	Files = filesspec.Files
+	Files = staticfilesspec.Files
 	// AccelRedirect sends the files that an upstream names in X-Accel-Redirect.
-	AccelRedirect = filesspec.AccelRedirect
+	AccelRedirect = staticfilesspec.AccelRedirect
 	// Cache stores the responses of a route's upstream.
 	Cache = cachespec.Cache
 	// Login logs users in at an OpenID Connect provider.

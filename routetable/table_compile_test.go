@@ -71,7 +71,7 @@ func TestEveryFieldOfAFileReachesTheTable(t *testing.T) {
 	if per.Burst != 200 || per.AutoWait || per.Wait != 0 || !per.OpenAlone || per.Key[1].Header != "x-plan" || r.Limits[0] != per {
 		t.Errorf("got %+v", per)
 	}
-	acme := table.TenantByHeader(fields{header: map[string]string{"x-tenant": "acme"}})
+	acme := table.TenantsOf(nil).ByHeader(fields{header: map[string]string{"x-tenant": "acme"}}.Header)
 	if acme == nil || acme.Priority != routetable.Critical || acme.N != 1000 {
 		t.Errorf("got %+v", acme)
 	}

@@ -20,26 +20,11 @@ type tenantIndex struct {
 	claim   []string
 }
 
-// TenantByHeader returns the tenant that the headers name, or nil. Call it only for
-// requests of trusted proxies. It ignores the tenants of programs: see TenantsOf.
-func (t *Table) TenantByHeader(fields Fields) *CompiledTenant {
-	return t.TenantsOf(nil).ByHeader(fields.Header)
-}
-
 // TenantByAPIKey returns the tenant with the API key of this SHA-256, or nil.
 func (t *Table) TenantByAPIKey(sum [32]byte) *CompiledTenant { return t.tenantBy.keys[sum] }
 
-// TenantByClaim returns the tenant with this claim, or nil. The token must be verified.
-func (t *Table) TenantByClaim(name, value string) *CompiledTenant {
-	return t.tenantBy.claims[name][value]
-}
-
 // TenantClaims returns the names of the claims that identify tenants, sorted.
 func (t *Table) TenantClaims() []string { return t.tenantBy.claim }
-
-// TenantBySAN returns the tenant with this subject alternative name, or nil. The client
-// certificate must be verified.
-func (t *Table) TenantBySAN(san string) *CompiledTenant { return t.tenantBy.sans[san] }
 
 // indexTenants builds the index. If two tenants share an identity, the first by name gets
 // it: validation rejects this in a file, but merging edits of two nodes may cause it.

@@ -62,7 +62,7 @@ with 503 until you add the rule. A consumer whose own limit cannot be converted 
 		var spec *routetable.Spec
 		var notes []kong.Note
 		err := eachImported(cmd, args, func(text []byte) (err error) {
-			spec, notes, err = kong.ImportWith(textfile.JSONAsYAML(text), options)
+			spec, notes, err = kong.Import(textfile.JSONAsYAML(text), options)
 			return err
 		})
 		if err != nil {

@@ -93,11 +93,6 @@ func (x *Exchange) AttemptTimeout() time.Duration {
 	return timeout
 }
 
-// HeadDeadline is when the response head is due in the attempt that began at begun; zero = never.
-func (x *Exchange) HeadDeadline(begun time.Time) time.Time {
-	return DeadlineAfter(begun, x.HeadTimeout(begun))
-}
-
 // DeadlineAfter returns the time d after from; zero, for no deadline, if d is not positive.
 func DeadlineAfter(from time.Time, d time.Duration) time.Time {
 	if d <= 0 {

@@ -104,13 +104,6 @@ func (p *DisconnectWatcher) WatchStream(now time.Time) {
 	p.mu.Unlock()
 }
 
-// IsWaiting reports whether the client waits for an endpoint.
-func (p *DisconnectWatcher) IsWaiting() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return !p.waitingSince.IsZero()
-}
-
 // HasClosed reports whether the client has disconnected.
 func (p *DisconnectWatcher) HasClosed() bool {
 	p.mu.Lock()

@@ -73,11 +73,6 @@ func (x *Exchange) countedHeader(name string) []byte {
 	return credentials.KeyInPlaceOf(name, x.Route.CompiledRoute, x.QueryKeys)
 }
 
-// ParseLimitSubject is like LimitSubjectOf, for a client whose tenant, if it has one, is in the route table.
-func ParseLimitSubject(key []routetable.KeyPart, values map[string]string) (subject []byte, err error) {
-	return LimitSubjectOf(key, &routetable.CompiledTenant{Name: values["tenant"]}, values)
-}
-
 // LimitSubjectOf returns what AppendLimitSubject would append for a request of a tenant, which may be nil. values has
 // a value for each part of the key, under the name that LimitSubjectName shows. The error quotes no value, because it
 // may be a credential.

@@ -19,7 +19,7 @@ func TestAParsedLimitSubjectIsThatOfTheRequest(t *testing.T) {
 		x := new(exchange.Exchange)
 		x.Client = netip.MustParseAddr(client)
 		x.Claims = oneClaim("ann")
-		got, err := exchange.ParseLimitSubject(key, map[string]string{"client_ip": typed, "claim:sub": "ann", "tenant": ""})
+		got, err := exchange.LimitSubjectOf(key, nil, map[string]string{"client_ip": typed, "claim:sub": "ann", "tenant": ""})
 		if want := x.AppendLimitSubject(nil, key); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s: got %q and the error %v, want %q", typed, got, err, want)
 		}
@@ -29,7 +29,7 @@ func TestAParsedLimitSubjectIsThatOfTheRequest(t *testing.T) {
 		{"client_ip": "192.0.2.7", "sub": "ann", "tenant": ""},
 		{"client_ip": "ann", "claim:sub": "ann", "tenant": ""},
 	} {
-		if _, err := exchange.ParseLimitSubject(key, values); err == nil {
+		if _, err := exchange.LimitSubjectOf(key, nil, values); err == nil {
 			t.Errorf("%v is accepted", values)
 		}
 	}

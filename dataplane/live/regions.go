@@ -430,9 +430,6 @@ func (p *RegionPlan) HasAvailableOutside(region string) bool {
 	return slices.ContainsFunc(p.Regions, func(r PlannedRegion) bool { return r.Available && r.Region != region })
 }
 
-// HasOtherRegion reports whether a region other than this node's is available.
-func (p *RegionPlan) HasOtherRegion() bool { return p.HasAvailableOutside(p.Regions[0].Region) }
-
 // HasUsable reports whether an endpoint that is in service and not in tried could take a request. With localOnly,
 // other regions don't count.
 func (u *Upstream) HasUsable(tried []*failover.Endpoint, localOnly bool) bool {

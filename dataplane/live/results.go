@@ -49,14 +49,10 @@ func (u *Upstream) RecordResult(now time.Time, e *endpoint.Endpoint, client uint
 	}
 }
 
-// PickToTestRegion returns an endpoint or a gateway of a failing region, if this request should test that region. The
-// result is nil for nearly all requests. client is the hash of the client's address.
-func (p *RegionPlan) PickToTestRegion(now time.Time, key, client uint64) *endpoint.Endpoint {
-	return p.PickToTestWithin(routetable.RegionSet{}, now, key, client)
-}
-
-// PickToTestWithin is like PickToTestRegion, but tests only the allowed regions.
-func (p *RegionPlan) PickToTestWithin(
+// PickToTestRegion returns an endpoint or a gateway of a failing region, if this request should test that region. It
+// tests only the allowed regions. The result is nil for nearly all requests. client is the hash of the client's
+// address.
+func (p *RegionPlan) PickToTestRegion(
 	allowed routetable.RegionSet, now time.Time, key, client uint64,
 ) *endpoint.Endpoint {
 	if p.steady {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/meshgw/meshgw/internal/telemetry"
 )
@@ -18,14 +19,14 @@ func TestFailuresOutlastTheWindowAndOmitIntendedErrors(t *testing.T) {
 		if got := traffic.Failures(); !maps.Equal(got, want) {
 			t.Fatalf("got %v, want %v", got, want)
 		}
-		traffic.Advance()
+		traffic.Advance(time.Time{})
 	}
 }
 
 func TestFailuresIncludeTheRequestsOfATrial(t *testing.T) {
 	traffic := telemetry.NewTraffic()
 	for range 2 {
-		traffic.Advance()
+		traffic.Advance(time.Time{})
 		traffic.Series("shop").AddRequest(telemetry.Request{Status: 500, Failed: true, OnTrial: true})
 		traffic.Series("shop").AddRequest(telemetry.Request{Status: 200, OnTrial: true})
 	}
@@ -46,7 +47,7 @@ func TestFailuresIncludeTheRequestsThatEndWhileASlotEnds(t *testing.T) {
 		}
 	}()
 	for !isDone.Load() {
-		traffic.Advance()
+		traffic.Advance(time.Time{})
 	}
 	if got := traffic.Failures()["shop"]; got != requests {
 		t.Errorf("got %d failures, want %d", got, requests)

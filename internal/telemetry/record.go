@@ -215,24 +215,6 @@ func (r *reader) text() string { return string(r.bytes()) }
 // startOf returns the Start of an encoded record without decoding the rest.
 func startOf(b []byte) int64 { return int64(binary.LittleEndian.Uint64(b)) }
 
-// isSuccess reports whether an encoded record is of a successful request to a route by a
-// version of the table. It does not allocate.
-func isSuccess(b []byte, route string, version uint64) bool {
-	from := reader{rest: b}
-	from.take(8) // Start
-	if uint64(from.number()) != version {
-		return false
-	}
-	if status := from.number(); status <= 0 || status >= 400 {
-		return false
-	}
-	from.take(3 * 8) // In, Out, Took
-	for range 5 {    // the texts before Route
-		from.part()
-	}
-	return string(from.part()) == route
-}
-
 // decode decodes the result of append.
 func decode(b []byte) (Record, error) {
 	from := reader{rest: b}

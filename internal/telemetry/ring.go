@@ -146,30 +146,6 @@ func (s *shard) addClients(seen map[netip.Addr]bool) {
 	}
 }
 
-// HasSuccess reports whether the ring has a request to a route that began before a time and
-// was successful with a version of the route table.
-func (g *Ring) HasSuccess(route string, version uint64, before time.Time) bool {
-	for i := range g.shards {
-		if g.shards[i].hasSuccess(route, version, before) {
-			return true
-		}
-	}
-	return false
-}
-
-func (s *shard) hasSuccess(route string, version uint64, before time.Time) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, j := range s.journals() {
-		for data := range j.all(0) {
-			if startOf(data) < before.UnixNano() && isSuccess(data, route, version) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // Dropped returns the number of records that were too large to store.
 func (g *Ring) Dropped() uint64 { return g.dropped.Load() }
 

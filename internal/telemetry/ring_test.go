@@ -61,21 +61,6 @@ func TestWhatIsAddedIsFound(t *testing.T) {
 	})
 }
 
-func TestASuccessIsFoundByRouteVersionAndTime(t *testing.T) {
-	ring, r := telemetry.NewRing(0, 0), record("well")
-	ring.Put(r, false)
-	failed := record("failed")
-	failed.Status, failed.Version = 502, 13
-	ring.Put(failed, true)
-	later := r.Start.Add(time.Second)
-	if !ring.HasSuccess("orders-v1", 12, later) {
-		t.Error("the success is not found")
-	}
-	if ring.HasSuccess("orders-v1", 13, later) || ring.HasSuccess("orders", 12, later) || ring.HasSuccess("orders-v1", 12, r.Start) {
-		t.Error("found a success of another version, route or time")
-	}
-}
-
 func TestAFloodDoesNotDisplaceWhatIsKeptLonger(t *testing.T) {
 	ring := telemetry.NewRing(1000, 1<<20)
 	ring.Put(record("failed"), true)

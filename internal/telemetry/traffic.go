@@ -165,11 +165,9 @@ func (s *Series) AddRequest(r Request) {
 	now.judged.add(&r)
 }
 
-// Advance ends the current slot and adds it to the baseline.
-func (t *Traffic) Advance() { t.AdvanceAt(time.Time{}) }
-
-// AdvanceAt is like Advance, and records when the slot has ended. Trends needs that to place the changes of routes.
-func (t *Traffic) AdvanceAt(now time.Time) {
+// Advance ends the current slot at now, and adds it to the baseline. Trends needs the time to place the changes of
+// routes.
+func (t *Traffic) Advance(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	ended := t.slot.Load()

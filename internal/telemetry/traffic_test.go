@@ -31,7 +31,7 @@ func TestMergedPercentilesAreExactEnough(t *testing.T) {
 		slices.Sort(exact)
 		var merged telemetry.Count
 		for _, n := range nodes {
-			n.Advance()
+			n.Advance(time.Time{})
 			data, err := json.Marshal(n.Routes()["r"])
 			if err != nil {
 				t.Fatal(err)
@@ -65,17 +65,17 @@ func TestTheWindowMovesOn(t *testing.T) {
 	if len(traffic.Routes()) != 0 {
 		t.Error("a slot that is being filled is read")
 	}
-	traffic.Advance()
+	traffic.Advance(time.Time{})
 	if c := traffic.Routes()["r"]; c.Requests != 10 || c.Errors != 10 || c.Seconds != 2 {
 		t.Errorf("got %+v", c)
 	}
 	for range 4 {
-		traffic.Advance()
+		traffic.Advance(time.Time{})
 	}
 	if c := traffic.Routes()["r"]; c.Requests != 10 || c.Seconds != 10 {
 		t.Errorf("after a window: got %+v", c)
 	}
-	traffic.Advance()
+	traffic.Advance(time.Time{})
 	if c, ok := traffic.Routes()["r"]; ok {
 		t.Errorf("after more than a window: got %+v", c)
 	}
@@ -92,7 +92,7 @@ func TestTheUsualIsWhatWasBefore(t *testing.T) {
 		for i := range requests {
 			s.Add(time.Millisecond, i < errors)
 		}
-		traffic.Advance()
+		traffic.Advance(time.Time{})
 	}
 	for range 30 {
 		slot(20, 1)
@@ -113,7 +113,7 @@ func TestAMomentOfTrafficIsNotSteady(t *testing.T) {
 		if i < 4 {
 			burst.Add(time.Millisecond, false)
 		}
-		traffic.Advance()
+		traffic.Advance(time.Time{})
 	}
 	all := traffic.History()
 	if s, b := all["steady"].Busy.Round(time.Second), all["burst"].Busy.Round(time.Second); s != 54*time.Second || b < 5*time.Second || b > 8*time.Second {
@@ -125,21 +125,21 @@ func TestARouteWithoutRequestsHasAPastOfNone(t *testing.T) {
 	traffic := telemetry.NewTraffic()
 	early := traffic.Series("early")
 	for range 32 {
-		traffic.Advance()
+		traffic.Advance(time.Time{})
 	}
 	late := traffic.Series("late")
 	for range 20 {
 		early.Add(time.Millisecond, false)
 		late.Add(time.Millisecond, false)
 	}
-	traffic.Advance()
+	traffic.Advance(time.Time{})
 	want, got := traffic.History()["early"], traffic.History()["late"]
 	if math.Abs(got.UsualRate-want.UsualRate) > 1e-9 || got.Rate != want.Rate || got.Age != want.Age || got.Age < time.Minute {
 		t.Errorf("got %+v, want that of one that was counted all the time: %+v", got, want)
 	}
 	traffic.Prune(func(string) bool { return true })
 	traffic.Series("new").Add(time.Millisecond, false)
-	traffic.Advance()
+	traffic.Advance(time.Time{})
 	if h := traffic.History()["new"]; h.Age > 0 {
 		t.Errorf("a new route has a past: %+v", h)
 	}
@@ -157,11 +157,11 @@ func TestCountersAddUpWhileTheyMove(t *testing.T) {
 		})
 	}
 	for range 3 {
-		traffic.Advance()
+		traffic.Advance(time.Time{})
 		traffic.Routes()
 	}
 	wg.Wait()
-	traffic.Advance()
+	traffic.Advance(time.Time{})
 	if c := traffic.Routes()["r"]; c.Requests != 40_000 {
 		t.Errorf("%d of 40000 are counted", c.Requests)
 	}
@@ -188,7 +188,7 @@ func TestRequestsAreCountedByStatusSizeAndRegion(t *testing.T) {
 	if got := traffic.Elsewhere(); len(got) != 0 {
 		t.Errorf("a slot that is being filled is read: %v", got)
 	}
-	traffic.Advance()
+	traffic.Advance(time.Time{})
 	c := traffic.Routes()["r"]
 	if want := [telemetry.StatusClasses]uint64{3, 0, 2, 1, 1, 1}; c.Classes != want || c.Requests != 8 || c.Errors != 1 || c.In != 24 || c.Out != 200+204+302+404+503+999 {
 		t.Errorf("got %+v", c)
@@ -197,7 +197,7 @@ func TestRequestsAreCountedByStatusSizeAndRegion(t *testing.T) {
 		t.Errorf("elsewhere: %v", got)
 	}
 	for range 5 {
-		traffic.Advance()
+		traffic.Advance(time.Time{})
 	}
 	if got := traffic.Elsewhere(); len(got) != 0 {
 		t.Errorf("after a window: %v", got)
@@ -249,7 +249,7 @@ func TestRequestsDoNotWaitWhileAllRoutesAreRead(t *testing.T) {
 	for i := range 1000 {
 		traffic.Series(fmt.Sprint("r", i)).Add(time.Second, false)
 	}
-	traffic.Advance()
+	traffic.Advance(time.Time{})
 	if want := 1000 + added; len(traffic.Routes()) != want || want == 1000 {
 		t.Errorf("%d routes have requests, want %d and more than 1000", len(traffic.Routes()), want)
 	}

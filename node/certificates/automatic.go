@@ -426,7 +426,7 @@ func (a *Automatic) accountKey() string {
 		a.log.Error().Err(err).Msg("could not make a key for the account at the ACME authority")
 		return ""
 	}
-	key = a.store.CreateAccount(a.now(), key)
+	key = a.store.SetAccount(a.now(), key)
 	a.push()
 	a.file.Touch()
 	return key

@@ -18,7 +18,7 @@ func TestAReplacementIsSavedBeforeItBegins(t *testing.T) {
 	t.Parallel()
 	dir, oldAccount := filepath.Join(t.TempDir(), "data"), accountKey(t)
 	a, data := openWithDir(t, dir, new(fakeKeyring))
-	a.store.SetAccount(oldAccount)
+	a.store.SetAccount(time.Now(), oldAccount)
 	a.store.Succeed("a", "shop.example", selfSigned(t, "shop.example"))
 	replaceAfterRename := func(from, to string) error {
 		if err := os.Rename(from, to); err != nil {

@@ -105,7 +105,7 @@ func storedCertificate(until time.Time) issuance.Certificate {
 // diskWithOneFile returns a disk on which all records are in certificates.snapshot.
 func diskWithOneFile(names int, keys saved.Keyring) (*disk, *issuance.Store) {
 	store := issuance.NewStore(sampleCA, func() {})
-	store.SetAccount("account")
+	store.SetAccount(time.Now(), "account")
 	for i := range names {
 		store.Succeed("a", fmt.Sprintf("n%d.example", i), storedCertificate(time.Now().Add(time.Hour)))
 	}
@@ -150,7 +150,7 @@ func TestAllPartsReturnWithTheirGossipKey(t *testing.T) {
 
 	keys := keysOf("b")
 	store, file = d.open(t, &keys)
-	store.CreateAccount(time.Now(), "interim")
+	store.SetAccount(time.Now(), "interim")
 	for i := range 200 {
 		store.Succeed("a", fmt.Sprintf("new%d.example", i), storedCertificate(time.Now().Add(time.Hour)))
 	}

@@ -25,10 +25,8 @@ func FileOf(a routetable.Auth) (file, field string) {
 	return "", ""
 }
 
-// CheckFile returns why the file of FileOf cannot be used. It does not put it to use.
-func CheckFile(a routetable.Auth) error { return CheckSource(a, nil) }
-
-// CheckSource is CheckFile for a method that may name a secret of the mesh.
+// CheckSource returns why the file of FileOf, which may be a secret of the mesh, cannot be used. It does not put the
+// file to use.
 func CheckSource(a routetable.Auth, secrets files.Secrets) error {
 	file, _ := FileOf(a)
 	if file == "" {

@@ -303,7 +303,7 @@ func TestEachTenantGetsOneNewQuotaWhenClocksDiffer(t *testing.T) {
 		f := newFleet(t, newYear, l)
 		admitted := make([]int, tenants)
 		f.sendAll(l, admitted, 2)
-		february := quota.MonthEnd(newYear)
+		february := time.Date(2027, time.February, 1, 0, 0, 0, 0, time.UTC)
 		f.setClocks(february.Add(-time.Minute), time.Minute)
 		for range 3 { // one, two and three nodes are in February
 			next := time.After(31 * time.Second)

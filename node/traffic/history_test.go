@@ -22,7 +22,7 @@ func counted(requests, errors int) telemetry.Count {
 		}
 		traffic.Series("r").AddRequest(r)
 	}
-	traffic.Advance()
+	traffic.Advance(time.Time{})
 	return traffic.Routes()["r"]
 }
 

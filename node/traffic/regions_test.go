@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/telemetry"
@@ -28,7 +29,7 @@ func TestEachRegionOfALargeMeshReportsAllOf200Routes(t *testing.T) {
 				counts.Series(fmt.Sprintf("r%03d", r)).AddRequest(telemetry.Request{Failed: fails})
 			}
 		}
-		counts.Advance()
+		counts.Advance(time.Time{})
 		cfg := Config{Node: fmt.Sprint(i), Region: region, Members: func() int { return 100 }, CallAll: callAll}
 		nodes = append(nodes, New(cfg, counts))
 	}

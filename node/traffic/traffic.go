@@ -49,7 +49,7 @@ func New(cfg Config, traffic *telemetry.Traffic) *Reports {
 func (r *Reports) Run(ctx context.Context) {
 	slots := 0
 	loop.Every(ctx, telemetry.SlotLength, func(time.Time) {
-		r.traffic.AdvanceAt(r.cfg.Now())
+		r.traffic.Advance(r.cfg.Now())
 		slots++
 		if slots%int(telemetry.Window/telemetry.SlotLength) == 0 {
 			r.history.Add(r.cfg.Now(), r.traffic.Routes(), r.cfg.CPU())

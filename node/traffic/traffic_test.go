@@ -19,8 +19,8 @@ func TestPercentilesOfTheMeshAreOfAllRequests(t *testing.T) {
 	}
 	slow.Series("r").Add(time.Second, false)
 	slow.Series("r").Add(time.Second, true)
-	fast.Advance()
-	slow.Advance()
+	fast.Advance(time.Time{})
+	slow.Advance(time.Time{})
 	got := trafficOf([]nodeCounts{{Node: "a", Routes: fast.Routes()}, {Node: "b", Routes: slow.Routes()}}, []api.Unanswered{{Node: "c"}})
 	near := func(got, want float64) bool { return math.Abs(got-want) <= 0.02*want }
 	r := got.Routes[0]
@@ -54,7 +54,7 @@ func TestTotalsIncludeTheRoutesThatAreLeftOut(t *testing.T) {
 			traffic.Series(fmt.Sprint("r", i)).Add(time.Second, i == 4)
 		}
 	}
-	traffic.Advance()
+	traffic.Advance(time.Time{})
 	whole := trafficOf([]nodeCounts{{Node: "a", Routes: traffic.Routes()}}, nil)
 	c := nodeCounts{Node: "a", Routes: traffic.Routes()}
 	c.keepBusiest(2)

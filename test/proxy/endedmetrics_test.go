@@ -3,6 +3,7 @@ package proxy_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/telemetry"
@@ -105,7 +106,7 @@ func TestTrafficOfARemovedRouteEndsWithALaterTable(t *testing.T) {
 	g := startGateway(t, dataplane.Config{Traffic: traffic}, fixed("removed", "ok"))
 	g.get(t, "/removed")
 	poll.True(t, func() bool { return g.Load().Inflight == 0 })
-	traffic.Advance()
+	traffic.Advance(time.Time{})
 	removed := traffic.Series("removed")
 	for _, body := range []string{"first", "second"} {
 		g.publish(t, fixed("other", body))
@@ -114,7 +115,7 @@ func TestTrafficOfARemovedRouteEndsWithALaterTable(t *testing.T) {
 		}
 	}
 	for range telemetry.Window / telemetry.SlotLength {
-		traffic.Advance()
+		traffic.Advance(time.Time{})
 	}
 	g.publish(t, fixed("other", "third"))
 	if traffic.Series("removed") == removed {

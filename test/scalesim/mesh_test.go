@@ -88,7 +88,7 @@ func (m *mesh) start(i int) {
 	// Only gossip is delayed. Go's HTTP/2 client holds a mutex while it writes, which would stop the virtual clock.
 	gossip := m.net.Host(host.IP)
 	gossip.Slow(time.Duration(1+i) * time.Millisecond)
-	n := node.New(c, "sim", logs.Plain(zerolog.Nop())).WithEnvironment(node.Environment{
+	n := node.New(c, "sim", &logs.Log{Events: zerolog.Nop(), Requests: zerolog.Nop()}).WithEnvironment(node.Environment{
 		Gossip: gossip, Listen: host.ListenStream, Dial: dialer(host), Resolve: resolver(host), Post: m.service.webhook,
 	})
 	ctx, cancel := context.WithCancel(context.Background())

@@ -80,7 +80,8 @@ func (m *machine) start() {
 	b := &process{machine: m, host: w.net.Host(m.ip), ended: make(chan struct{})}
 	b.host.Slow(m.slow)
 	m.process = b
-	b.node = node.New(m.config(), "sim", logs.Plain(w.log.logOf(m.name))).WithEnvironment(node.Environment{
+	log := w.log.logOf(m.name)
+	b.node = node.New(m.config(), "sim", &logs.Log{Events: log, Requests: log}).WithEnvironment(node.Environment{
 		Gossip: b.host, Listen: b.host.ListenStream,
 		Now:       func() time.Time { return time.Now().Add(time.Duration(m.clock.Load())) },
 		Dial:      func(ctx context.Context, _, addr string) (net.Conn, error) { return b.host.Dial(ctx, addr) },

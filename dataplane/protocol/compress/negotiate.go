@@ -167,20 +167,6 @@ func parseWeight(parameter []byte) int {
 	return min(weight, 1000)
 }
 
-// AddVary adds Accept-Encoding to Vary, unless it is there.
-func AddVary(fields []message.Field) []message.Field {
-	for i := range fields {
-		if fields[i].ID == message.Other && message.EqualFold(fields[i].Name, "vary") {
-			for name := range message.ListMembers(fields[i].Value) {
-				if message.EqualFold(name, "accept-encoding") || string(name) == "*" {
-					return fields
-				}
-			}
-		}
-	}
-	return message.Append(fields, "vary", []byte("Accept-Encoding"))
-}
-
 // SetEncoding changes the headers to those of the compressed response.
 func SetEncoding(fields []message.Field, encoding string) []message.Field {
 	return message.Append(WeakenValidators(fields), "content-encoding", []byte(encoding))

@@ -32,14 +32,6 @@ func (t *Trace) ForSideRequest() Trace {
 	return side
 }
 
-// ReadTrace continues the client's trace. If traceparent is missing or malformed, it starts a new
-// one (W3C Trace Context, section 3.2), which is sampled if its id is below a limit: see
-// SampledBelow.
-func ReadTrace(traceparent []byte, below uint64) (t Trace) {
-	t.Read(traceparent, below)
-	return t
-}
-
 // isTraceparent reports whether p is a valid traceparent: version, trace id, parent id and flags.
 func isTraceparent(p []byte) bool {
 	if len(p) < 55 || p[2] != '-' || p[35] != '-' || p[52] != '-' {
@@ -59,7 +51,8 @@ func isTraceparent(p []byte) bool {
 	return IsTraceID(p[3:35]) && !allZero(parent)
 }
 
-// Read is ReadTrace in place. t must be zero.
+// Read continues the client's trace in t, which must be zero. If traceparent is missing or malformed, it starts a new
+// trace (W3C Trace Context, section 3.2), which is sampled if its id is below a limit: see SampledBelow.
 func (t *Trace) Read(traceparent []byte, below uint64) {
 	if p := traceparent; len(p) > 0 && isTraceparent(p) {
 		copy(t.ID[:], p[3:35])

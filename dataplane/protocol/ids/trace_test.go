@@ -38,7 +38,8 @@ func TestReadTraceContinuesWhatIsValid(t *testing.T) {
 		{"00-" + id + "-" + parent, false, false},
 		{"", false, false},
 	} {
-		got := ReadTrace([]byte(tt.field), 0)
+		var got Trace
+		got.Read([]byte(tt.field), 0)
 		if got.Continued != tt.continued || got.Sampled != tt.sampled {
 			t.Errorf("%q: continued %v, sampled %v", tt.field, got.Continued, got.Sampled)
 		}
@@ -54,7 +55,8 @@ func TestReadTraceContinuesWhatIsValid(t *testing.T) {
 func TestTheFlagsThatAreDefinedGoOn(t *testing.T) {
 	const trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-"
 	for flags, want := range map[string]string{"00": "00", "01": "01", "02": "02", "03": "03", "fc": "00", "ff": "03"} {
-		got := ReadTrace([]byte(trace+flags), 0)
+		var got Trace
+		got.Read([]byte(trace+flags), 0)
 		if out := string(got.AppendTraceparent(nil)); out[53:] != want {
 			t.Errorf("flags %s go on as %s, want %s", flags, out[53:], want)
 		}
@@ -64,8 +66,10 @@ func TestTheFlagsThatAreDefinedGoOn(t *testing.T) {
 func FuzzReadTrace(f *testing.F) {
 	f.Add([]byte("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		trace := ReadTrace(raw, 1<<62)
-		again := ReadTrace(trace.AppendTraceparent(nil), 0)
+		var trace Trace
+		trace.Read(raw, 1<<62)
+		var again Trace
+		again.Read(trace.AppendTraceparent(nil), 0)
 		if !again.Continued || again.ID != trace.ID || again.Sampled != trace.Sampled || again.Random != trace.Random {
 			t.Fatalf("%q: what is sent on is not a valid traceparent of the same trace", raw)
 		}

@@ -29,12 +29,6 @@ func ParseFields(fields []Field, block []byte) ([]Field, error) {
 	return parseFields(fields, block, MaxFields)
 }
 
-// ParseResponseFields is ParseFields for responses. Only the length of block limits their number:
-// an application that deletes many cookies may send hundreds.
-func ParseResponseFields(fields []Field, block []byte) ([]Field, error) {
-	return parseFields(fields, block, len(block))
-}
-
 func parseFields(fields []Field, block []byte, most int) ([]Field, error) {
 	fields, rest, err := cutFields(fields, block, most)
 	if err == nil && len(rest) > 0 {
@@ -43,7 +37,8 @@ func parseFields(fields []Field, block []byte, most int) ([]Field, error) {
 	return fields, err
 }
 
-// CutFields is ParseResponseFields for a block after which more may follow, and returns that.
+// CutFields is like CutRequestFields, for responses. Only the length of b limits the number of fields, because an
+// application that deletes many cookies may send hundreds.
 func CutFields(fields []Field, b []byte) (all []Field, rest []byte, err error) {
 	return cutFields(fields, b, len(b))
 }
@@ -102,15 +97,6 @@ func (f *Field) parse(b []byte) (size int) {
 }
 
 func hasLineEnd(b []byte) bool { return len(b) >= 2 && string(b[:2]) == "\r\n" }
-
-// ParseField parses one line, without its CRLF.
-func ParseField(line []byte) (Field, error) {
-	fields, err := ParseFields(nil, append(slices.Clip(line), "\r\n\r\n"...))
-	if err != nil || len(fields) != 1 {
-		return Field{}, ErrField
-	}
-	return fields[0], nil
-}
 
 // Find returns the value of the first field with id, and how many there are.
 func Find(fields []Field, id ID) (value []byte, count int) {

@@ -38,7 +38,7 @@ func (fw *Forwarder) pick(x *exchange.Exchange, now time.Time) (*endpoint.Endpoi
 	}
 	var e *endpoint.Endpoint
 	if len(x.Scratch.Tried) == 0 {
-		e = plan.PickToTestWithin(x.Regions, now, key, clientHash(x.Client))
+		e = plan.PickToTestRegion(x.Regions, now, key, clientHash(x.Client))
 	}
 	x.Attempt.TestsRegion = e != nil
 	if e == nil && x.Regions.IsRestricted() {

@@ -100,11 +100,6 @@ func verifyNames(chain []*x509.Certificate, roots *x509.CertPool, names []string
 // about 250 KB.
 const maxPEM = 4 << 20
 
-// NamesSecrets reports whether TLS settings name secrets of the mesh, whose content may change.
-func NamesSecrets(spec routetable.UpstreamTLS) bool {
-	return files.NamesSecret(spec.CA) || files.NamesSecret(spec.Cert) || files.NamesSecret(spec.Key)
-}
-
 // secretVersions are the versions of the secrets that TLS settings name.
 type secretVersions [3]uint64
 

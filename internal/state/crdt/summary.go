@@ -61,12 +61,6 @@ func (m *Map) UntrackedDigest() []byte {
 	return digest[:n:n]
 }
 
-// IsShort reports whether digest is a ShortDigest.
-func IsShort(digest []byte) bool {
-	_, ok := summaryIn(digest)
-	return ok
-}
-
 // summaryIn returns the summary of a ShortDigest; false if digest is none.
 func summaryIn(digest []byte) (summary []byte, ok bool) {
 	num, kind, n := protowire.ConsumeTag(digest)

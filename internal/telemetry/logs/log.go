@@ -113,9 +113,6 @@ func (l *Log) SetLevel(level zerolog.Level) {
 	}
 }
 
-// Plain returns a Log that writes all lines to log synchronously.
-func Plain(log zerolog.Logger) *Log { return &Log{Events: log, Requests: log} }
-
 // flushTimeout bounds the writing of the last lines. Otherwise a pipe that is not read would
 // block the end of the process.
 const flushTimeout = 2 * time.Second

@@ -52,7 +52,7 @@ func readTable(t *testing.T) []call {
 		Listen:  settings.Listen{HTTP: "127.0.0.1:0", Admin: address},
 		Gossip:  settings.Gossip{Bind: "127.0.0.1:0", Profile: "local"},
 		Drain:   settings.Drain{AcceptFor: time.Millisecond, FinishIn: time.Second},
-	}, "test", logs.Plain(zerolog.Nop()))
+	}, "test", &logs.Log{Events: zerolog.Nop(), Requests: zerolog.Nop()})
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(t.Context()) }()
 	t.Cleanup(func() {

@@ -8,26 +8,15 @@ func (s *Store) Account() string {
 	return string(key)
 }
 
-// CreateAccount sets the key of the account, unless another node has set a key meanwhile. It returns the key to use.
+// SetAccount sets the key of the account, unless another node has set a key meanwhile. It returns the key to use.
 // If two nodes create an account before they meet, the older account wins.
-func (s *Store) CreateAccount(now time.Time, key string) string {
+func (s *Store) SetAccount(now time.Time, key string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	record := s.key(accountKind, "")
 	s.records.PutDated(record, now, []byte(key))
 	s.load(record)
 	return s.Account()
-}
-
-// SetAccount is like CreateAccount, but gives the account no date, as releases up to 0.6.0 did.
-func (s *Store) SetAccount(key string) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if known := s.Account(); known != "" {
-		return known
-	}
-	s.put(accountKind, "", []byte(key))
-	return key
 }
 
 // DateAccount makes an account without a date count as the oldest, and reports whether that has changed the Store.

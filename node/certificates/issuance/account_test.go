@@ -11,16 +11,16 @@ func TestANewcomerDoesNotReplaceTheAccountOfTheMesh(t *testing.T) {
 	t.Parallel()
 	for name, open := range map[string]func(*issuance.Store) error{
 		"an older account": func(s *issuance.Store) error {
-			s.CreateAccount(noon, "mesh")
+			s.SetAccount(noon, "mesh")
 			return nil
 		},
 		"an account without a date": func(s *issuance.Store) error {
-			s.SetAccount("mesh")
+			s.SetUndatedAccount("mesh")
 			s.DateAccount()
 			return nil
 		},
 		"a replaced account": func(s *issuance.Store) error {
-			s.CreateAccount(noon, "stolen")
+			s.SetAccount(noon, "stolen")
 			return s.Replace(noon.Add(time.Hour), "mesh")
 		},
 	} {
@@ -29,7 +29,7 @@ func TestANewcomerDoesNotReplaceTheAccountOfTheMesh(t *testing.T) {
 			if err := open(mesh); err != nil {
 				t.Fatal(err)
 			}
-			newcomer.CreateAccount(noon.Add(time.Second), key)
+			newcomer.SetAccount(noon.Add(time.Second), key)
 			exchange(t, mesh, newcomer)
 			if mesh.Account() != "mesh" || newcomer.Account() != "mesh" {
 				t.Errorf("%s: the mesh has %q, and the newcomer %q", name, mesh.Account(), newcomer.Account())
@@ -41,7 +41,7 @@ func TestANewcomerDoesNotReplaceTheAccountOfTheMesh(t *testing.T) {
 func TestAnAccountWithoutADateStaysReplaced(t *testing.T) {
 	t.Parallel()
 	mesh, away := newStore(), newStore()
-	mesh.SetAccount("stolen")
+	mesh.SetUndatedAccount("stolen")
 	exchange(t, mesh, away)
 	if err := mesh.Replace(noon, "new"); err != nil {
 		t.Fatal(err)
@@ -57,8 +57,8 @@ func TestAnAccountWithoutADateStaysReplaced(t *testing.T) {
 func TestCreateAccountKeepsAnExistingAccount(t *testing.T) {
 	t.Parallel()
 	s := newStore()
-	s.CreateAccount(noon, "first")
-	if got := s.CreateAccount(noon.Add(-time.Hour), "second"); got != "first" || s.Account() != "first" {
+	s.SetAccount(noon, "first")
+	if got := s.SetAccount(noon.Add(-time.Hour), "second"); got != "first" || s.Account() != "first" {
 		t.Errorf("got %q and the account %q, want the first account", got, s.Account())
 	}
 }

@@ -247,7 +247,7 @@ func TestAStoreOfAnotherAuthorityIsLeftAlone(t *testing.T) {
 	s, other := newStore(), issuance.NewStore("https://other.example/directory", func() {})
 	begun, _ := s.Begin(noon, alone(), "shop.example")
 	s.Succeed("a", "shop.example", certificate(begun))
-	s.SetAccount("key")
+	s.SetAccount(noon, "key")
 	if err := other.Restore(s.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
@@ -267,7 +267,7 @@ func TestClean(t *testing.T) {
 			s.Fail(noon, "a", name, begun, issuance.Failure{Problem: "no", Refused: true})
 		}
 	}
-	s.SetAccount("key")
+	s.SetAccount(noon, "key")
 	s.Clean(noon.Add(90*24*time.Hour), nil)
 	if len(s.Certificates()) != 1 {
 		t.Error("a valid certificate is gone")

@@ -12,7 +12,7 @@ import (
 func TestReplacedCertificatesAreDueAndServedUntilThen(t *testing.T) {
 	t.Parallel()
 	s := newStore()
-	s.SetAccount("old account")
+	s.SetAccount(noon, "old account")
 	old := certificate(noon)
 	old.Key = "old key"
 	s.Succeed("a", "shop.example", old)

@@ -351,7 +351,7 @@ func TestNobodyIsLetInWhomKongTurnsAway(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := drawFile(t)
 		doc := f.write(t)
-		spec, notes, err := kong.Import(doc)
+		spec, notes, err := kong.Import(doc, kong.Options{})
 		if err != nil {
 			t.Fatalf("%v\n%s", err, doc)
 		}
@@ -381,7 +381,7 @@ func TestRequestsGoWhereKongSendsThem(t *testing.T) {
 		f := drawFile(t)
 		f.plugins = nil
 		doc := f.write(t)
-		spec, notes, err := kong.Import(doc)
+		spec, notes, err := kong.Import(doc, kong.Options{})
 		if err != nil {
 			t.Fatalf("%v\n%s", err, doc)
 		}

@@ -9,12 +9,7 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// Import converts a declarative file. If it cannot be read, the error is a routetable.Problems
-// without the name of the file. The notes list everything that was not converted or
-// behaves differently, first what closes routes. All objects of the result are valid.
-func Import(doc []byte) (*routetable.Spec, []Note, error) { return ImportWith(doc, Options{}) }
-
-// Options change what ImportWith makes of a file.
+// Options change what Import makes of a file.
 type Options struct {
 	// Plans makes routes and limits refer only to plans, never to tenants. Each tenant of the result has only a name,
 	// a plan and API keys, so the tenants can be stored outside the route table.
@@ -24,8 +19,10 @@ type Options struct {
 	QueryKeys bool
 }
 
-// ImportWith is like Import, with options.
-func ImportWith(doc []byte, o Options) (*routetable.Spec, []Note, error) {
+// Import converts a declarative file. If it cannot be read, the error is a routetable.Problems
+// without the name of the file. The notes list everything that was not converted or
+// behaves differently, first what closes routes. All objects of the result are valid.
+func Import(doc []byte, o Options) (*routetable.Spec, []Note, error) {
 	d, err := read(doc)
 	if err != nil {
 		return nil, nil, err

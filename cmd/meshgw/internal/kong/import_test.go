@@ -25,7 +25,7 @@ func read(t *testing.T, doc string) imported {
 	if !strings.Contains(doc, "_format_version") {
 		doc = "_format_version: \"3.0\"\n" + doc
 	}
-	spec, notes, err := kong.Import([]byte(doc))
+	spec, notes, err := kong.Import([]byte(doc), kong.Options{})
 	if err != nil {
 		t.Fatalf("%v\n%s", err, doc)
 	}
@@ -390,7 +390,7 @@ func TestFilesThatAreNoneOfKongsAreRefused(t *testing.T) {
 		"_format_version: '3.0'\nx: &a [*a]":                          "",
 		"_format_version: '3.0'\nx: &a {b: *a}\nroutes: [{paths: ~}]": "",
 	} {
-		if _, _, err := kong.Import([]byte(doc)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := kong.Import([]byte(doc), kong.Options{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", doc, err)
 		}
 	}
@@ -403,7 +403,7 @@ func TestAnEmptyElementOfAListIsRefusedWithItsPlace(t *testing.T) {
 		"services: [{host: a, routes: [~]}]":    "2:31:",
 		"x: &a [~]\nconsumer_group_plugins: *a": "2:8:",
 	} {
-		_, _, err := kong.Import([]byte("_format_version: '3.0'\n" + doc))
+		_, _, err := kong.Import([]byte("_format_version: '3.0'\n"+doc), kong.Options{})
 		if err == nil || !strings.HasPrefix(err.Error(), want) || !strings.Contains(err.Error(), "got nothing") {
 			t.Errorf("%q: got %v, want an error at %s", doc, err, want)
 		}
@@ -415,7 +415,7 @@ func FuzzImport(f *testing.F) {
 	f.Add([]byte("_format_version: \"1.1\"\nservices: [{name: a, host: b, routes: [{headers: {x: [y]}}]}]\nupstreams: [{name: b, targets: [{target: c}]}]"))
 	f.Add([]byte("_format_version: \"3.0\"\nservices: [{name: a, url: 'http://b/x', routes: [{paths: [/c, ~/d|e], hosts: ['a.*']}, {paths: [/], plugins: [{name: key-auth}]}]}]"))
 	f.Fuzz(func(t *testing.T, doc []byte) {
-		spec, notes, err := kong.Import(doc)
+		spec, notes, err := kong.Import(doc, kong.Options{})
 		if err != nil {
 			return
 		}

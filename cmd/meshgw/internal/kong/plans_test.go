@@ -18,7 +18,7 @@ type planned struct {
 
 func readWithPlans(t *testing.T, doc string) planned {
 	t.Helper()
-	spec, notes, err := kong.ImportWith([]byte("_format_version: \"3.0\"\n"+doc), kong.Options{Plans: true})
+	spec, notes, err := kong.Import([]byte("_format_version: \"3.0\"\n"+doc), kong.Options{Plans: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,7 +172,7 @@ func TestWhatPlansCannotExpressIsReported(t *testing.T) {
 	for n := range 1025 {
 		fmt.Fprintf(&rates, limited, n, fmt.Sprintf("{name: rate-limiting, config: {hour: %d}}", n+1))
 	}
-	_, _, err := kong.ImportWith([]byte("_format_version: '3.0'"+guardedByACL+rates.String()), kong.Options{Plans: true})
+	_, _, err := kong.Import([]byte("_format_version: '3.0'"+guardedByACL+rates.String()), kong.Options{Plans: true})
 	if err == nil || !strings.Contains(err.Error(), "only 1024 plans") {
 		t.Errorf("got the error %v, want the bound of plans", err)
 	}

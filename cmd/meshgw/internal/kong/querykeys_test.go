@@ -20,7 +20,7 @@ func TestQueryKeysFollowThePlugin(t *testing.T) {
 		{"{key_in_header: false}", true, routetable.APIKey{Header: "apikey", Query: "apikey", PassQuery: true}},
 	} {
 		doc := "_format_version: '3.0'\nservices: [{name: s, host: h, routes: [{name: r, paths: [/]}]}]\nplugins: [{name: key-auth, config: " + c.config + "}]"
-		spec, _, err := kong.ImportWith([]byte(doc), kong.Options{QueryKeys: c.queryKeys})
+		spec, _, err := kong.Import([]byte(doc), kong.Options{QueryKeys: c.queryKeys})
 		if err != nil {
 			t.Fatal(err)
 		}

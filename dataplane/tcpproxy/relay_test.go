@@ -14,26 +14,30 @@ import (
 	"github.com/meshgw/meshgw/dataplane/tcpproxy"
 )
 
-// join starts a tunnel, and returns the far ends of its connections and a channel with its error.
-func join(timeouts tcpproxy.TunnelTimeouts) (client, endpoint net.Conn, ended <-chan error) {
+// join starts a relay with the default timeouts, and returns the far ends of its connections and a channel with its
+// error.
+func join(memory *budget.Account) (client, endpoint net.Conn, ended <-chan error) {
 	client, nearClient := net.Pipe()
 	endpoint, nearEndpoint := net.Pipe()
-	shut := func() {
-		nearClient.Close()
-		nearEndpoint.Close()
-	}
 	result := make(chan error, 1)
-	go func() {
-		_, _, err := timeouts.Join(nearClient, nearEndpoint, nil, shut, func(f func()) { go f() })
-		result <- err
-	}()
+	tcpproxy.New(tcpproxy.Config{
+		Client:   tcpproxy.Side{Conn: nearClient, MaxStall: tcpproxy.DefaultMaxStall},
+		Endpoint: tcpproxy.Side{Conn: nearEndpoint, MaxStall: tcpproxy.DefaultMaxStall},
+		Idle:     tcpproxy.DefaultIdle,
+		Memory:   memory,
+		Done: func(r tcpproxy.Result) {
+			nearClient.Close()
+			nearEndpoint.Close()
+			result <- r.Err
+		},
+	}).Start()
 	return client, endpoint, result
 }
 
 func TestATunnelLastsAsLongAsOneSideSpeaks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()
-		client, endpoint, ended := join(tcpproxy.TunnelTimeouts{})
+		client, endpoint, ended := join(new(budget.Account))
 		go io.Copy(io.Discard, client)
 		for range 3 {
 			time.Sleep(50 * time.Minute)
@@ -47,7 +51,7 @@ func TestATunnelLastsAsLongAsOneSideSpeaks(t *testing.T) {
 
 func TestATunnelEndsIfItsEndpointAcceptsNothingForAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		client, endpoint, ended := join(tcpproxy.TunnelTimeouts{})
+		client, endpoint, ended := join(new(budget.Account))
 		go client.Write(make([]byte, 1<<20))
 		for range 5 { // a slow endpoint is not stalled
 			time.Sleep(50 * time.Second)
@@ -65,7 +69,7 @@ func TestALargeBufferIsGivenBackWhileSmallMessagesFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory, account := budget.New(1<<30, new(atomic.Int64), 0), new(budget.Account)
 		account.Open(memory)
-		client, endpoint, ended := join(tcpproxy.TunnelTimeouts{Memory: account})
+		client, endpoint, ended := join(account)
 		go io.Copy(io.Discard, endpoint)
 		send := func(size int) int64 {
 			client.Write(make([]byte, size))
