@@ -303,10 +303,6 @@ func (c *Client) do(
 	}
 	if resp.StatusCode/100 != 2 {
 		problem := parseProblem(resp, got)
-		if name := problem.unknownParameter(); isImplied(query, name) {
-			query.Del(name)
-			return c.do(ctx, method, path, query, body, header)
-		}
 		if resp.Request.URL.Path == req.URL.Path { // after a redirect, the problem is about another path
 			c.explainAge(problem, path)
 		}

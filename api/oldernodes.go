@@ -4,14 +4,12 @@ import (
 	_ "embed" // for releases
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 )
 
-// Nodes before 0.4.0 report a commit instead of a version number, so the client can't ask a
-// node how old it is. It recognizes an older node by the requests that the node does not know.
-// This is the only file of the package that may read the words of an error.
+// The client recognizes an older node by the requests that the node does not know. This is the only file of the
+// package that may read the words of an error.
 
 // typeTooOld is the Type that the client gives a Problem if the node is too old for the request.
 const typeTooOld = "urn:meshgw:problem:node-too-old"
@@ -20,13 +18,13 @@ const typeTooOld = "urn:meshgw:problem:node-too-old"
 // It is false if p is nil.
 func (p *Problem) IsTooOld() bool { return p != nil && p.Type == typeTooOld }
 
-// releases has a line PATH RELEASE or PATH?PARAMETER RELEASE for everything that 0.1.0 lacks.
+// releases has a line PATH RELEASE or PATH?PARAMETER RELEASE for everything that 0.9.0 lacks.
 //
 //go:embed releases.txt
 var releases string
 
 // releaseOf returns the release that added a path or, if parameter is set, that query parameter of the path. It is empty
-// for 0.1.0.
+// if 0.9.0 has it.
 func releaseOf(path, parameter string) string {
 	for line := range strings.Lines(releases) {
 		target, release, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -48,24 +46,11 @@ func matchesPath(pattern, path string) bool {
 // the parameter. It is empty for any other problem.
 func (p *Problem) unknownParameter() string {
 	rest, isParameter := strings.CutPrefix(p.Detail, "?")
-	isUnknown := strings.HasSuffix(rest, ": unknown") || strings.HasSuffix(rest, ": unknown parameter")
-	if !p.IsBadRequest() || !isParameter || !isUnknown {
+	if !p.IsBadRequest() || !isParameter || !strings.HasSuffix(rest, ": unknown parameter") {
 		return ""
 	}
 	name, _, _ := strings.Cut(rest, "=")
 	return name
-}
-
-// isImplied reports whether a parameter only asks for what nodes did anyway before they knew
-// the parameter: they applied a change at once, without asking the other nodes.
-func isImplied(query url.Values, name string) bool {
-	switch name {
-	case "now":
-		return query.Has(name)
-	case "strict":
-		return query.Get(name) == "false"
-	}
-	return false
 }
 
 // explainAge replaces the detail of a problem that only arose because the node is too old.
@@ -84,9 +69,4 @@ func (c *Client) explainAge(p *Problem, path string) {
 			c.base,
 		)
 	}
-}
-
-// lacksField reports whether a node has rejected a body because it does not know this field.
-func (p *Problem) lacksField(name string) bool {
-	return strings.Contains(p.Detail, `unknown field "`+name+`"`)
 }

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"encoding/base64"
-	"errors"
 	"unicode/utf8"
 )
 
@@ -40,12 +39,7 @@ func (c *Client) PutSecret(ctx context.Context, r SecretRequest) (Secret, error)
 		r.ContentBase64 = base64.StdEncoding.EncodeToString([]byte(r.Content))
 		r.Content = ""
 	}
-	secret, err := postWithQuery[Secret](ctx, c, "/v1/secrets", c.wait.query(), r)
-	if p, ok := errors.AsType[*Problem](err); ok && p.lacksField("content_base64") {
-		p.Type = typeTooOld
-		p.Detail = "the secret is not UTF-8 text, and the node can only store text, because it is older than meshgw 0.5.0"
-	}
-	return secret, err
+	return postWithQuery[Secret](ctx, c, "/v1/secrets", c.wait.query(), r)
 }
 
 // RemoveSecret removes a secret. It fails if the route table uses the secret.

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"net/url"
 	"strconv"
 )
@@ -68,11 +67,7 @@ func (c *Client) AllTenantUsage(ctx context.Context, q TenantUsageQuery) (Tenant
 
 // TenantUsageIn returns what a tenant has used of its monthly quotas in the period that ends in a month, such as 2027-01.
 func (c *Client) TenantUsageIn(ctx context.Context, name, month string) (TenantUsage, error) {
-	usage, err := get[TenantUsage](ctx, c, tenantPath(name)+"/usage", url.Values{"month": {month}})
-	if err == nil && usage.Month == "" {
-		return TenantUsage{}, errors.New("the node runs meshgw 0.7.0, which cannot select a month: ask a newer node")
-	}
-	return usage, err
+	return get[TenantUsage](ctx, c, tenantPath(name)+"/usage", url.Values{"month": {month}})
 }
 
 // ResetTenantQuota gives a tenant its whole quota of one limit again, on all nodes.

@@ -20,7 +20,7 @@ const maxExtra = 1 << 40
 // extraCall returns the admin call that raises a tenant's monthly quota for one period.
 func (n *Node) extraCall() admincalls.Call {
 	return admincalls.Call{
-		Pattern: "POST /v1/tenants/{name}/usage/extra", ID: "setTenantExtra", Since: "0.9.0",
+		Pattern: "POST /v1/tenants/{name}/usage/extra", ID: "setTenantExtra",
 		Roles: admincalls.Write | admincalls.Tenants,
 		Needs: datastate.Damaged,
 		About: "Set how much a tenant may use beyond a monthly quota, in its current period and plan. " +

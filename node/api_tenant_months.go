@@ -18,7 +18,7 @@ import (
 func (n *Node) billingCalls() []admincalls.Call {
 	return admincalls.Group("Stored tenants", []admincalls.Call{
 		{
-			Pattern: "GET /v1/tenant-usage", ID: "listTenantUsage", Since: "0.8.0",
+			Pattern: "GET /v1/tenant-usage", ID: "listTenantUsage",
 			Roles: admincalls.Readers | admincalls.Tenants,
 			Needs: datastate.Damaged,
 			About: "List what all tenants have used of their monthly quotas, one page at a time.",
@@ -35,7 +35,7 @@ func (n *Node) billingCalls() []admincalls.Call {
 			Handle:   n.listTenantUsage,
 		},
 		{
-			Pattern: "POST /v1/tenants/{name}/usage/reset", ID: "resetTenantQuota", Since: "0.8.0",
+			Pattern: "POST /v1/tenants/{name}/usage/reset", ID: "resetTenantQuota",
 			Roles: admincalls.Write | admincalls.Tenants,
 			Needs: datastate.Damaged,
 			About: "Give a tenant its whole quota of one limit again, on all nodes. " +

@@ -17,14 +17,14 @@ type Bans interface {
 func (s *Server) banCalls() []admincalls.Call {
 	return admincalls.Group("Bans", []admincalls.Call{
 		{
-			Pattern: "GET /v1/bans", ID: "listBans", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/bans", ID: "listBans", Roles: admincalls.Readers,
 			Needs:  datastate.Incomplete,
 			About:  "List the active bans.",
 			Result: []api.Ban{},
 			Handle: show(s.node, Bans.Bans),
 		},
 		{
-			Pattern: "POST /v1/bans", ID: "addBan", Since: "0.1.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/bans", ID: "addBan", Roles: admincalls.Write,
 			Needs:  datastate.Empty,
 			About:  "Ban an address or network on all nodes. The ban replaces an earlier ban of the same network.",
 			Params: admincalls.WaitParams(),
@@ -39,7 +39,7 @@ func (s *Server) banCalls() []admincalls.Call {
 			})),
 		},
 		{
-			Pattern: "POST /v1/bans/remove", ID: "removeBan", Since: "0.1.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/bans/remove", ID: "removeBan", Roles: admincalls.Write,
 			Needs:  datastate.Incomplete,
 			About:  "Lift a ban before it ends.",
 			Params: admincalls.WaitParams(),

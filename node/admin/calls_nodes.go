@@ -19,21 +19,21 @@ func (s *Server) nodeCalls() []admincalls.Call {
 	}
 	return admincalls.Group("Nodes", []admincalls.Call{
 		{
-			Pattern: "POST /v1/drain", ID: "drain", Since: "0.1.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/drain", ID: "drain", Roles: admincalls.Write,
 			Needs:  datastate.Any,
 			About:  "Take this node out of rotation.",
 			Result: api.Node{},
 			Handle: s.changeNode(func() error { s.node.Drain(); return nil }),
 		},
 		{
-			Pattern: "POST /v1/undrain", ID: "undrain", Since: "0.1.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/undrain", ID: "undrain", Roles: admincalls.Write,
 			Needs:  datastate.Any,
 			About:  "Put this node back into rotation.",
 			Result: api.Node{},
 			Handle: s.changeNode(func() error { s.node.Undrain(); return nil }),
 		},
 		{
-			Pattern: "POST /v1/nodes/{name}/drain", ID: "drainNode", Since: "0.2.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/nodes/{name}/drain", ID: "drainNode", Roles: admincalls.Write,
 			Needs:    datastate.Any,
 			About:    "Take the named node out of rotation.",
 			Params:   name,
@@ -42,7 +42,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 			Handle:   s.rotate(true),
 		},
 		{
-			Pattern: "POST /v1/nodes/{name}/keep-drained", ID: "keepNodeDrained", Since: "0.6.0",
+			Pattern: "POST /v1/nodes/{name}/keep-drained", ID: "keepNodeDrained",
 			Roles:    admincalls.Write,
 			Needs:    datastate.Any,
 			About:    "Take the named node out of rotation until it is undrained, even if it restarts.",
@@ -52,7 +52,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 			Handle:   s.keepDrained,
 		},
 		{
-			Pattern: "POST /v1/nodes/{name}/undrain", ID: "undrainNode", Since: "0.2.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/nodes/{name}/undrain", ID: "undrainNode", Roles: admincalls.Write,
 			Needs:    datastate.Any,
 			About:    "Put the named node back into rotation.",
 			Params:   name,
@@ -61,7 +61,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 			Handle:   s.rotate(false),
 		},
 		{
-			Pattern: "GET /v1/mesh/failed", ID: "listFailedMembers", Since: "0.5.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/mesh/failed", ID: "listFailedMembers", Roles: admincalls.Readers,
 			Needs: datastate.Any,
 			About: "List the failed members. The node also asks the other nodes, which know the members that failed " +
 				"before it joined.",
@@ -71,7 +71,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/nodes/{name}/remove", ID: "removeNode", Since: "0.4.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/nodes/{name}/remove", ID: "removeNode", Roles: admincalls.Write,
 			Needs:  datastate.Any,
 			About:  "Remove a node that has failed or left from the mesh.",
 			Params: name,
@@ -86,7 +86,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/reload", ID: "reload", Since: "0.1.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/reload", ID: "reload", Roles: admincalls.Write,
 			Needs: datastate.Any,
 			About: "Make this node read its settings, certificates, keys, admin tokens and route file again. " +
 				"`restart_for` in the status lists the changed settings that need a restart.",
@@ -95,7 +95,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 			Handle:   s.changeNode(s.reload),
 		},
 		{
-			Pattern: "POST /v1/weight", ID: "setWeight", Since: "0.1.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/weight", ID: "setWeight", Roles: admincalls.Write,
 			Needs: datastate.Any,
 			About: "Set the relative capacity of this node until it restarts.",
 			Body:  api.Weight{}, Result: api.Node{},
@@ -103,7 +103,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 			Handle:   admincalls.WithBody(s.weight),
 		},
 		{
-			Pattern: "POST /v1/chaos/clock", ID: "shiftClock", Since: "0.1.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/chaos/clock", ID: "shiftClock", Roles: admincalls.Write,
 			Needs: datastate.Any,
 			About: "Shift the clock of this node, for tests.",
 			Body:  api.Clock{}, Result: api.Node{},

@@ -16,14 +16,14 @@ import (
 func (s *Server) probeCalls(metrics prometheus.Gatherer) []admincalls.Call {
 	return admincalls.Group("Probes and descriptions", []admincalls.Call{
 		{
-			Pattern: "GET /healthz", ID: "checkLiveness", Since: "0.1.0", Roles: admincalls.AllRoles,
+			Pattern: "GET /healthz", ID: "checkLiveness", Roles: admincalls.AllRoles,
 			Needs:  datastate.Any,
 			About:  "Check that the process is running. This liveness probe needs no token.",
 			Result: "", Media: "text/plain",
 			Handle: raw(s.healthz),
 		},
 		{
-			Pattern: "GET /readyz", ID: "checkReadiness", Since: "0.1.0", Roles: admincalls.AllRoles,
+			Pattern: "GET /readyz", ID: "checkReadiness", Roles: admincalls.AllRoles,
 			Needs:  datastate.Any,
 			About:  "Check that the node should get traffic. This readiness probe needs no token.",
 			Result: "", Media: "text/plain",
@@ -35,7 +35,6 @@ func (s *Server) probeCalls(metrics prometheus.Gatherer) []admincalls.Call {
 		{
 			Pattern: "GET /metrics",
 			ID:      "getMetrics",
-			Since:   "0.1.0",
 			Roles:   admincalls.Readers,
 			Needs:   datastate.Any,
 			About:   "Get the metrics in the Prometheus text format. A client can request OpenMetrics with the Accept header.",
@@ -44,14 +43,14 @@ func (s *Server) probeCalls(metrics prometheus.Gatherer) []admincalls.Call {
 			Handle:  raw(metricsHandler(metrics).ServeHTTP),
 		},
 		{
-			Pattern: "GET /v1/routes/schema", ID: "getRouteSchema", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/routes/schema", ID: "getRouteSchema", Roles: admincalls.Readers,
 			Needs:  datastate.Any,
 			About:  "Get the JSON Schema of route files, for editors.",
 			Result: map[string]any{}, Media: "application/schema+json",
 			Handle: raw(schema),
 		},
 		{
-			Pattern: "GET /v1/openapi.json", ID: "getOpenAPI", Since: "0.4.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/openapi.json", ID: "getOpenAPI", Roles: admincalls.Readers,
 			Needs:  datastate.Any,
 			About:  "Get the OpenAPI description of this API.",
 			Result: map[string]any{},
@@ -64,7 +63,7 @@ func (s *Server) probeCalls(metrics prometheus.Gatherer) []admincalls.Call {
 func (s *Server) pageCalls() []admincalls.Call {
 	page := func(path string, serve http.HandlerFunc) admincalls.Call {
 		return admincalls.Call{
-			Pattern: "GET " + path, Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET " + path, Roles: admincalls.Readers,
 			Needs:  datastate.Any,
 			Handle: raw(serve),
 		}

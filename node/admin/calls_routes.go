@@ -17,7 +17,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 	routeName := []admincalls.Param{admincalls.Required("name", "The name of the route.")}
 	return admincalls.Group("Routes", []admincalls.Call{
 		{
-			Pattern: "GET /v1/routes", ID: "getRoutes", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/routes", ID: "getRoutes", Roles: admincalls.Readers,
 			Needs: datastate.Incomplete,
 			About: "Get the route table as a route file. The response is JSON, or YAML if you send `Accept: " +
 				"application/yaml`. Only the role `write` sees values that may be secret.",
@@ -35,7 +35,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Handle: s.document,
 		},
 		{
-			Pattern: "GET /v1/routes/backup", ID: "backUpRoutes", Since: "0.7.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/routes/backup", ID: "backUpRoutes", Roles: admincalls.Readers,
 			Needs: datastate.Damaged,
 			About: "Get the current route table as `GET /v1/routes` does, and also the controllers that own its " +
 				"objects, in `owners`. Applying the response restores both.",
@@ -43,7 +43,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Handle: on(s.routes, backup),
 		},
 		{
-			Pattern: "POST /v1/routes", ID: "applyRoutes", Since: "0.1.0", Roles: admincalls.Write | admincalls.Source,
+			Pattern: "POST /v1/routes", ID: "applyRoutes", Roles: admincalls.Write | admincalls.Source,
 			Needs: datastate.Empty,
 			About: "Apply a route file to the whole mesh. The file's objects are created or replaced by name, and " +
 				"other objects stay.",
@@ -59,7 +59,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Handle: s.apply,
 		},
 		{
-			Pattern: "POST /v1/routes/validate", ID: "validateRoutes", Since: "0.1.0",
+			Pattern: "POST /v1/routes/validate", ID: "validateRoutes",
 			Roles: admincalls.Write | admincalls.Source,
 			Needs: datastate.Any,
 			About: "Validate a route file without applying it.",
@@ -68,7 +68,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Handle:   s.validate,
 		},
 		{
-			Pattern: "POST /v1/routes/check", ID: "checkRoutes", Since: "0.2.0",
+			Pattern: "POST /v1/routes/check", ID: "checkRoutes",
 			Roles:  admincalls.Write | admincalls.Source,
 			Needs:  datastate.Empty,
 			About:  "Ask all nodes whether they could serve a route file. Nothing is changed.",
@@ -80,14 +80,14 @@ func (s *Server) routeCalls() []admincalls.Call {
 		},
 		s.routesWaitCall(),
 		{
-			Pattern: "GET /v1/routes/list", ID: "listRoutes", Since: "0.4.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/routes/list", ID: "listRoutes", Roles: admincalls.Readers,
 			Needs:  datastate.Any,
 			About:  "List the routes with their hosts, conditions and actions.",
 			Result: []api.RouteSummary{},
 			Handle: show(s.routes, RouteLister.ListRoutes),
 		},
 		{
-			Pattern: "POST /v1/routes/delete", ID: "deleteRoute", Since: "0.4.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/delete", ID: "deleteRoute", Roles: admincalls.Write,
 			Needs:  datastate.Incomplete,
 			About:  "Delete one route, and keep all other objects.",
 			Params: changeParams(routeName, writeParams(), trialParams()),
@@ -102,7 +102,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Handle: on(s.routes, s.deleteRoute),
 		},
 		{
-			Pattern: "GET /v1/routes/history", ID: "listRouteChanges", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/routes/history", ID: "listRouteChanges", Roles: admincalls.Readers,
 			Needs: datastate.Incomplete,
 			About: "List the changes of the route table, newest first. The history has the last 50 changes by users " +
 				"and the last 50 changes by controllers.",
@@ -110,7 +110,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Handle: func(r *request) (any, error) { return s.viewFor(r).History(), nil },
 		},
 		{
-			Pattern: "POST /v1/routes/rollback", ID: "rollBackRoutes", Since: "0.1.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/rollback", ID: "rollBackRoutes", Roles: admincalls.Write,
 			Needs:  datastate.Incomplete,
 			About:  "Restore the route table of an earlier version, as a new version.",
 			Params: changeParams(versionParams(), writeParams()),
@@ -122,7 +122,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/routes/undo", ID: "undoRouteChange", Since: "0.3.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/undo", ID: "undoRouteChange", Roles: admincalls.Write,
 			Needs:  datastate.Incomplete,
 			About:  "Revert what one version changed, and keep all other edits.",
 			Params: changeParams(versionParams(), writeParams()),
@@ -139,7 +139,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/routes/retry", ID: "retryRoutes", Since: "0.2.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/retry", ID: "retryRoutes", Roles: admincalls.Write,
 			Needs:    datastate.Any,
 			About:    "Serve the changes that this node quarantined after a crash.",
 			Result:   api.RoutesStatus{},
@@ -149,7 +149,6 @@ func (s *Server) routeCalls() []admincalls.Call {
 		{
 			Pattern: "GET /v1/routes/explain",
 			ID:      "explainRoute",
-			Since:   "0.1.0",
 			Roles:   admincalls.Readers,
 			Needs:   datastate.Any,
 			About:   "Find the route that matches a request. With `mesh`, the response has the explanation of every node.",
@@ -158,8 +157,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 				admincalls.Required("url", "The request's URL."),
 				admincalls.List("header", "A header of the request, as `NAME: VALUE`. You can repeat the parameter."),
 				admincalls.Text("client", "The client's IP address, which selects the route table during a trial."),
-				admincalls.Text("tenant", "The name of the request's tenant, which can choose the upstream.").
-					AddedIn("0.9.0"),
+				admincalls.Text("tenant", "The name of the request's tenant, which can choose the upstream."),
 				admincalls.Mesh(),
 			},
 			Result: admincalls.OneOf{api.Explanation{}, api.MeshExplanation{}},

@@ -11,7 +11,7 @@ import (
 func (s *Server) statusCalls() []admincalls.Call {
 	return admincalls.Group("Status", []admincalls.Call{
 		{
-			Pattern: "GET /v1/status", ID: "getStatus", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/status", ID: "getStatus", Roles: admincalls.Readers,
 			Needs: datastate.Any,
 			About: "Get the status of this node. It includes the members, the version of the route table, the " +
 				"upstreams and the load.",
@@ -19,21 +19,21 @@ func (s *Server) statusCalls() []admincalls.Call {
 			Handle: show(s.node, Node.Status),
 		},
 		{
-			Pattern: "GET /v1/mesh", ID: "getMesh", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/mesh", ID: "getMesh", Roles: admincalls.Readers,
 			Needs:  datastate.Any,
 			About:  "List the members of the mesh, as this node knows them.",
 			Result: api.Mesh{},
 			Handle: show(s.node, Node.Mesh),
 		},
 		{
-			Pattern: "GET /v1/upstreams", ID: "listUpstreams", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/upstreams", ID: "listUpstreams", Roles: admincalls.Readers,
 			Needs:  datastate.Any,
 			About:  "List the upstreams with the health of their endpoints.",
 			Result: []api.Upstream{},
 			Handle: show(s.node, func(n Node) []api.Upstream { return n.Status().Upstreams }),
 		},
 		{
-			Pattern: "GET /v1/endpoints", ID: "getEndpointUse", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/endpoints", ID: "getEndpointUse", Roles: admincalls.Readers,
 			Needs: datastate.Any,
 			About: "Ask every node whether it still uses an endpoint. Use this call to find out whether a drained " +
 				"endpoint can be stopped.",
@@ -42,7 +42,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			Handle: s.endpoints,
 		},
 		{
-			Pattern: "GET /v1/limits", ID: "listLimits", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/limits", ID: "listLimits", Roles: admincalls.Readers,
 			Needs: datastate.Any,
 			About: "List the limits with the keys that use them most.",
 			Params: []admincalls.Param{
@@ -59,7 +59,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/limits/reset", ID: "resetLimit", Since: "0.6.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/limits/reset", ID: "resetLimit", Roles: admincalls.Write,
 			Needs: datastate.Damaged,
 			About: "Give one client its whole quota of a rate or a cost again, on all nodes.",
 			Body:  api.LimitResetRequest{}, Result: api.LimitReset{},
@@ -74,7 +74,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "GET /v1/traffic", ID: "getTraffic", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/traffic", ID: "getTraffic", Roles: admincalls.Readers,
 			Needs:  datastate.Any,
 			About:  "Get the request rates and latencies of the last 10 seconds, by route, node and region.",
 			Params: []admincalls.Param{admincalls.Mesh()},
@@ -84,7 +84,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "GET /v1/traffic/history", ID: "getTrafficHistory", Since: "0.2.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/traffic/history", ID: "getTrafficHistory", Roles: admincalls.Readers,
 			Needs: datastate.Any,
 			About: "Get the requests of the last hour in steps of 30 seconds.",
 			Params: []admincalls.Param{
@@ -99,7 +99,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			Handle: s.trafficHistory,
 		},
 		{
-			Pattern: "GET /v1/traffic/endpoints", ID: "getEndpointTraffic", Since: "0.5.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/traffic/endpoints", ID: "getEndpointTraffic", Roles: admincalls.Readers,
 			Needs: datastate.Any,
 			About: "Get the requests, errors and latency of each endpoint.",
 			Params: []admincalls.Param{
@@ -115,7 +115,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "GET /v1/requests", ID: "listRequests", Since: "0.7.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/requests", ID: "listRequests", Roles: admincalls.Readers,
 			Needs: datastate.Any,
 			About: "List the newest requests that meet all given conditions, as `meshgw requests` does.",
 			Params: []admincalls.Param{
@@ -149,7 +149,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			Handle: on(s.node, listRequests),
 		},
 		{
-			Pattern: "GET /v1/requests/{id}", ID: "getRequest", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/requests/{id}", ID: "getRequest", Roles: admincalls.Readers,
 			Needs: datastate.Any,
 			About: "Get the records of a recent request.",
 			Params: []admincalls.Param{
@@ -163,7 +163,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "GET /v1/doctor", ID: "getDiagnosis", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/doctor", ID: "getDiagnosis", Roles: admincalls.Readers,
 			Needs:  datastate.Any,
 			About:  "Diagnose the whole mesh, as `meshgw doctor` does.",
 			Result: api.Diagnosis{},
@@ -172,7 +172,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "GET /v1/events", ID: "listEvents", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/events", ID: "listEvents", Roles: admincalls.Readers,
 			Needs:  datastate.Any,
 			About:  "List recent log lines, newest first. The access log is not included.",
 			Params: []admincalls.Param{admincalls.Mesh()},
@@ -182,7 +182,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "GET /v1/live", ID: "streamEvents", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/live", ID: "streamEvents", Roles: admincalls.Readers,
 			Needs: datastate.Any,
 			About: "Follow the mesh as server-sent events. The events are `status`, `mesh`, `limits`, `traffic`, " +
 				"`events` and `doctor`. Each event carries the response of `GET /v1/NAME` for the whole mesh, " +
@@ -193,7 +193,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			Handle:   s.live,
 		},
 		{
-			Pattern: "GET /v1/caller", ID: "getCaller", Since: "0.2.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/caller", ID: "getCaller", Roles: admincalls.Readers,
 			Needs:  datastate.Any,
 			About:  "Get the name and role of the caller.",
 			Result: api.Caller{},

@@ -35,7 +35,7 @@ func (s *Server) certificateCalls() []admincalls.Call {
 	)
 	return admincalls.Group("Keys and certificates", []admincalls.Call{
 		{
-			Pattern: "POST /v1/certificates/replacement", ID: "replaceCertificates", Since: "0.3.0",
+			Pattern: "POST /v1/certificates/replacement", ID: "replaceCertificates",
 			Roles: admincalls.Write,
 			Needs: datastate.Damaged,
 			About: "Replace all ACME certificates and the ACME account after a compromise. If a replacement is in " +
@@ -53,7 +53,6 @@ func (s *Server) certificateCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/certificates/forget",
 			ID:      "forgetCertificate",
-			Since:   "0.5.0",
 			Roles:   admincalls.Write,
 			Needs:   datastate.Incomplete,
 			About:   "Delete a certificate that was obtained on demand, on all nodes. The certificate is not revoked.",
@@ -74,7 +73,6 @@ func (s *Server) certificateCalls() []admincalls.Call {
 		{
 			Pattern: "GET /v1/certificates/names/{name}",
 			ID:      "getCertificateStatus",
-			Since:   "0.6.0",
 			Roles:   admincalls.Readers,
 			Needs:   datastate.Incomplete,
 			About:   "Get the state of the ACME certificate of one name, with the last error and the time of the next attempt.",
@@ -89,7 +87,7 @@ func (s *Server) certificateCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/certificates/retry", ID: "retryCertificate", Since: "0.6.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/certificates/retry", ID: "retryCertificate", Roles: admincalls.Write,
 			Needs: datastate.Damaged,
 			About: "Request the certificate of one name again now, unless a rate limit is reached. The call does " +
 				"not wait for the CA.",
@@ -107,7 +105,6 @@ func (s *Server) certificateCalls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/certificates/import",
 			ID:      "importCertificates",
-			Since:   "0.6.0",
 			Roles:   admincalls.Write,
 			Needs:   datastate.Damaged,
 			About:   "Store existing certificates with their keys on all nodes. The mesh serves them, and renews them by ACME.",
@@ -126,14 +123,14 @@ func (s *Server) certificateCalls() []admincalls.Call {
 			),
 		},
 		{
-			Pattern: "GET /v1/certificates", ID: "listCertificates", Since: "0.4.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/certificates", ID: "listCertificates", Roles: admincalls.Readers,
 			Needs:  datastate.Incomplete,
 			About:  "List the certificates that this node presents to clients, ordered by when they expire.",
 			Result: []api.ServedCertificate{},
 			Handle: show(s.node, CertificateLister.ServedCertificates),
 		},
 		{
-			Pattern: "GET /v1/certificates/replacement", ID: "getCertificateReplacement", Since: "0.3.0",
+			Pattern: "GET /v1/certificates/replacement", ID: "getCertificateReplacement",
 			Roles:    admincalls.Readers,
 			Needs:    datastate.Incomplete,
 			About:    "Get the progress of the last replacement of certificates.",

@@ -29,14 +29,14 @@ const renewSetsPath = "/v1/endpoint-sets/renew"
 func (s *Server) endpointSetCalls() []admincalls.Call {
 	return admincalls.Group("Endpoint sets and secrets", []admincalls.Call{
 		{
-			Pattern: "GET /v1/endpoint-sets", ID: "listEndpointSets", Since: "0.3.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/endpoint-sets", ID: "listEndpointSets", Roles: admincalls.Readers,
 			Needs:  datastate.Incomplete,
 			About:  "List the endpoint sets of all regions.",
 			Result: []api.EndpointSet{},
 			Handle: show(s.node, EndpointSets.EndpointSets),
 		},
 		{
-			Pattern: "POST /v1/endpoint-sets", ID: "putEndpointSet", Since: "0.3.0",
+			Pattern: "POST /v1/endpoint-sets", ID: "putEndpointSet",
 			Roles: admincalls.Write | admincalls.Source,
 			Needs: datastate.Empty,
 			About: "Replace the addresses of an endpoint set in this node's region.",
@@ -50,7 +50,7 @@ func (s *Server) endpointSetCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/endpoint-sets/renew", ID: "renewEndpointSets", Since: "0.5.0",
+			Pattern: "POST /v1/endpoint-sets/renew", ID: "renewEndpointSets",
 			Roles: admincalls.Write | admincalls.Source,
 			Needs: datastate.Incomplete,
 			About: "Restart the lifetime of the endpoint sets that the caller has written to this node. Sets that " +
@@ -61,7 +61,7 @@ func (s *Server) endpointSetCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/endpoint-sets/remove", ID: "removeEndpointSet", Since: "0.3.0",
+			Pattern: "POST /v1/endpoint-sets/remove", ID: "removeEndpointSet",
 			Roles: admincalls.Write | admincalls.Source,
 			Needs: datastate.Incomplete,
 			About: "Remove an endpoint set from one region.",

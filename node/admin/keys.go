@@ -21,7 +21,7 @@ func (s *Server) keyCalls() []admincalls.Call {
 	const unknown = "There is no key with this fingerprint."
 	return admincalls.Group("Keys and certificates", []admincalls.Call{
 		{
-			Pattern: "GET /v1/keys", ID: "listKeys", Since: "0.1.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/keys", ID: "listKeys", Roles: admincalls.Readers,
 			Needs:    datastate.Any,
 			About:    "List the gossip keys by fingerprint, with the nodes that have each key.",
 			Result:   api.GossipKeys{},
@@ -31,7 +31,7 @@ func (s *Server) keyCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/keys/install", ID: "installKey", Since: "0.1.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/keys/install", ID: "installKey", Roles: admincalls.Write,
 			Needs: datastate.Any,
 			About: "Install a gossip key on all members. Without a fingerprint, the node creates a new key.",
 			Body:  api.KeyRequest{}, Result: api.KeyChange{},
@@ -39,7 +39,7 @@ func (s *Server) keyCalls() []admincalls.Call {
 			Handle:   changeKey(s.node.InstallKey),
 		},
 		{
-			Pattern: "POST /v1/keys/use", ID: "useKey", Since: "0.1.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/keys/use", ID: "useKey", Roles: admincalls.Write,
 			Needs: datastate.Any,
 			About: "Make all members encrypt with a key.",
 			Body:  api.KeyRequest{}, Result: api.KeyChange{},
@@ -47,7 +47,7 @@ func (s *Server) keyCalls() []admincalls.Call {
 			Handle:   changeKey(s.node.UseKey),
 		},
 		{
-			Pattern: "POST /v1/keys/remove", ID: "removeKey", Since: "0.1.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/keys/remove", ID: "removeKey", Roles: admincalls.Write,
 			Needs: datastate.Any,
 			About: "Remove a gossip key from all members.",
 			Body:  api.KeyRequest{}, Result: api.KeyChange{},

@@ -25,14 +25,14 @@ type SecretRemover interface {
 func (s *Server) secretCalls() []admincalls.Call {
 	return admincalls.Group("Endpoint sets and secrets", []admincalls.Call{
 		{
-			Pattern: "GET /v1/secrets", ID: "listSecrets", Since: "0.3.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/secrets", ID: "listSecrets", Roles: admincalls.Readers,
 			Needs:  datastate.Incomplete,
 			About:  "List the secrets. No call returns the content of a secret.",
 			Result: []api.Secret{},
 			Handle: show(s.node, Secrets.Secrets),
 		},
 		{
-			Pattern: "POST /v1/secrets", ID: "putSecret", Since: "0.3.0", Roles: admincalls.Write | admincalls.Source,
+			Pattern: "POST /v1/secrets", ID: "putSecret", Roles: admincalls.Write | admincalls.Source,
 			Needs:  datastate.Empty,
 			About:  "Create or replace a secret.",
 			Params: admincalls.WaitParams(),
@@ -45,7 +45,7 @@ func (s *Server) secretCalls() []admincalls.Call {
 			Handle: s.thenWait(onBody(s.node, putSecret)),
 		},
 		{
-			Pattern: "POST /v1/secrets/remove", ID: "removeSecret", Since: "0.3.0",
+			Pattern: "POST /v1/secrets/remove", ID: "removeSecret",
 			Roles:  admincalls.Write | admincalls.Source,
 			Needs:  datastate.Incomplete,
 			About:  "Remove a secret from all nodes.",

@@ -55,14 +55,14 @@ func (s *Server) tenantCalls() []admincalls.Call {
 	change := []admincalls.Param{name, wait, timeout}
 	return admincalls.Group("Stored tenants", []admincalls.Call{
 		{
-			Pattern: "GET /v1/tenants", ID: "listTenants", Since: "0.7.0",
+			Pattern: "GET /v1/tenants", ID: "listTenants",
 			Roles: admincalls.Readers | admincalls.Tenants,
 			Needs: datastate.Damaged,
 			About: "List the stored tenants, one page at a time.",
 			Params: []admincalls.Param{
 				admincalls.Text("search", "Selects the tenants whose name contains this text, in any case."),
 				admincalls.Text("plan", "Selects the tenants with this plan."),
-				admincalls.Text("cell", "Selects the tenants in this cell.").AddedIn("0.9.0"),
+				admincalls.Text("cell", "Selects the tenants in this cell."),
 				after,
 				admincalls.Text("limit", "The most tenants on a page, up to 1000. The default is 100.").
 					CheckedBy(admincalls.CheckTenantPageSize),
@@ -72,7 +72,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 			Handle: on(s.node, listTenants),
 		},
 		{
-			Pattern: "GET /v1/tenants/{name}", ID: "getTenant", Since: "0.7.0",
+			Pattern: "GET /v1/tenants/{name}", ID: "getTenant",
 			Roles:    admincalls.Readers | admincalls.Tenants,
 			Needs:    datastate.Damaged,
 			About:    "Get a stored tenant with the names of its keys.",
@@ -84,21 +84,21 @@ func (s *Server) tenantCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "GET /v1/tenants/{name}/usage", ID: "getTenantUsage", Since: "0.7.0",
+			Pattern: "GET /v1/tenants/{name}/usage", ID: "getTenantUsage",
 			Roles: admincalls.Readers | admincalls.Tenants,
 			Needs: datastate.Damaged,
 			About: "Get what a stored tenant, or a tenant of the route table, has used of its quotas.",
 			Params: []admincalls.Param{
 				name,
 				admincalls.Text("month", "Selects the monthly quotas of the period whose last day is in this month, "+
-					"such as `2027-01`.").AddedIn("0.8.0"),
+					"such as `2027-01`."),
 			},
 			Result:   api.TenantUsage{},
 			Statuses: admincalls.Statuses{404: "There is no such tenant, or the mesh does not keep that month."},
 			Handle:   on(s.node, tenantUsage),
 		},
 		{
-			Pattern: "POST /v1/tenants/{name}", ID: "putTenant", Since: "0.7.0",
+			Pattern: "POST /v1/tenants/{name}", ID: "putTenant",
 			Roles:  admincalls.Write | admincalls.Tenants,
 			Needs:  datastate.Damaged,
 			About:  "Create a stored tenant, or change its plan, priority or billing day.",
@@ -114,7 +114,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 			Handle: changeTenant(s.node, Tenants.PutTenant),
 		},
 		{
-			Pattern: "POST /v1/tenants/{name}/suspend", ID: "suspendTenant", Since: "0.7.0",
+			Pattern: "POST /v1/tenants/{name}/suspend", ID: "suspendTenant",
 			Roles:    admincalls.Write | admincalls.Tenants,
 			Needs:    datastate.Damaged,
 			About:    "Reject the requests of a stored tenant with 403.",
@@ -125,7 +125,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 			Handle:   changeTenant(s.node, withoutBody(Tenants.SuspendTenant)),
 		},
 		{
-			Pattern: "POST /v1/tenants/{name}/resume", ID: "resumeTenant", Since: "0.7.0",
+			Pattern: "POST /v1/tenants/{name}/resume", ID: "resumeTenant",
 			Roles:  admincalls.Write | admincalls.Tenants,
 			Needs:  datastate.Damaged,
 			About:  "End the suspension of a stored tenant.",
@@ -140,7 +140,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 			Handle: changeTenant(s.node, withoutBody(Tenants.ResumeTenant)),
 		},
 		{
-			Pattern: "POST /v1/tenants/{name}/remove", ID: "removeTenant", Since: "0.7.0",
+			Pattern: "POST /v1/tenants/{name}/remove", ID: "removeTenant",
 			Roles:    admincalls.Write | admincalls.Tenants,
 			Needs:    datastate.Damaged,
 			About:    "Remove a stored tenant with all its keys.",
@@ -151,7 +151,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 			Handle:   changeTenant(s.node, withoutBody(Tenants.RemoveTenant)),
 		},
 		{
-			Pattern: "POST /v1/tenants/{name}/keys", ID: "createTenantKey", Since: "0.7.0",
+			Pattern: "POST /v1/tenants/{name}/keys", ID: "createTenantKey",
 			Roles:  admincalls.Write | admincalls.Tenants,
 			Needs:  datastate.Damaged,
 			About:  "Create an API key, or add the hash of an existing key. Only this response has the new key.",
@@ -168,7 +168,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 			Handle: changeTenant(s.node, Tenants.CreateTenantKey),
 		},
 		{
-			Pattern: "POST /v1/tenants/{name}/keys/revoke", ID: "revokeTenantKey", Since: "0.7.0",
+			Pattern: "POST /v1/tenants/{name}/keys/revoke", ID: "revokeTenantKey",
 			Roles:  admincalls.Write | admincalls.Tenants,
 			Needs:  datastate.Damaged,
 			About:  "Revoke an API key. The call also succeeds if the key is already revoked.",
@@ -183,7 +183,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 			Handle: changeTenant(s.node, Tenants.RevokeTenantKey),
 		},
 		{
-			Pattern: "GET /v1/tenant-export", ID: "exportTenants", Since: "0.7.0",
+			Pattern: "GET /v1/tenant-export", ID: "exportTenants",
 			Roles: admincalls.Write | admincalls.Tenants,
 			Needs: datastate.Damaged,
 			About: "Export the stored tenants and the revocations, one page at a time. It needs the role `write` or " +
@@ -196,7 +196,7 @@ func (s *Server) tenantCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/tenant-import", ID: "importTenants", Since: "0.7.0",
+			Pattern: "POST /v1/tenant-import", ID: "importTenants",
 			Roles: admincalls.Write | admincalls.Tenants,
 			Needs: datastate.Damaged,
 			About: "Create or change up to 1000 tenants, with up to 5000 keys and revocations. The call applies all " +
@@ -283,8 +283,6 @@ func tenantOptions(r *request) api.TenantOptions {
 }
 
 func importSourceParam() admincalls.Param {
-	p := admincalls.Header(api.TenantSourceHeader, "The value `csv` says that `created` may be the date of a key. "+
+	return admincalls.Header(api.TenantSourceHeader, "The value `csv` says that `created` may be the date of a key. "+
 		"The import then skips an older record only if both the record and the stored tenant have keys.")
-	p.Since = "0.9.0"
-	return p
 }

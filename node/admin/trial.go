@@ -43,7 +43,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 	const none = "No trial is running."
 	return admincalls.Group("Canary rollouts", []admincalls.Call{
 		{
-			Pattern: "GET /v1/routes/trial", ID: "listTrials", Since: "0.2.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/routes/trial", ID: "listTrials", Roles: admincalls.Readers,
 			Needs: datastate.Incomplete,
 			About: "Get the running trial and the trials that ended in the last hour. To start a trial, use `POST " +
 				"/v1/routes` with `trial`.",
@@ -51,7 +51,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 			Handle: show(s.routes, Trials.Trials),
 		},
 		{
-			Pattern: "POST /v1/routes/trial/grow", ID: "growTrial", Since: "0.2.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/trial/grow", ID: "growTrial", Roles: admincalls.Write,
 			Needs: datastate.Incomplete,
 			About: "Give the change to more clients. Without a share, the next step begins.",
 			Body:  api.GrowRequest{}, OptionalBody: true, Result: api.Trial{},
@@ -65,7 +65,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/routes/trial/promote", ID: "promoteTrial", Since: "0.2.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/trial/promote", ID: "promoteTrial", Roles: admincalls.Write,
 			Needs:    datastate.Incomplete,
 			About:    "End the trial and give the change to all clients.",
 			Result:   api.Applied{},
@@ -75,7 +75,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/routes/trial/stop", ID: "stopTrial", Since: "0.2.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/trial/stop", ID: "stopTrial", Roles: admincalls.Write,
 			Needs:    datastate.Incomplete,
 			About:    "End the trial and return all clients to the old route table.",
 			Result:   api.Trial{},

@@ -26,7 +26,6 @@ func (s *Server) routesWaitCall() admincalls.Call {
 	return admincalls.Call{
 		Pattern: "GET /v1/routes/wait",
 		ID:      "waitForRoutes",
-		Since:   "0.8.0",
 		Roles:   admincalls.Readers,
 		Needs:   datastate.Any,
 		About:   "Wait until nodes serve a version of the route table and have saved it. By default, the call waits for all nodes.",

@@ -46,7 +46,7 @@ type Source struct {
 // Calls returns the admin call that saves a backup.
 func (s *Source) Calls() []admincalls.Call {
 	return admincalls.Group("Backups", []admincalls.Call{{
-		Pattern: "GET /v1/backup", ID: "saveBackup", Since: "0.8.0",
+		Pattern: "GET /v1/backup", ID: "saveBackup",
 		Roles:  admincalls.Write,
 		Needs:  datastate.Complete,
 		Denial: "a backup has the whole route table and the hashes of keys, so it needs the role write",

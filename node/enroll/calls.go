@@ -11,7 +11,7 @@ func (n *Node) Calls() []admincalls.Call {
 	const notEnrolled = "The node was not set up by `meshgw init` or `meshgw join`."
 	return admincalls.Group("Joining and revoking", []admincalls.Call{
 		{
-			Pattern: "POST /v1/features/enrollment/invite", ID: "invite", Since: "0.4.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/features/enrollment/invite", ID: "invite", Roles: admincalls.Write,
 			Needs: datastate.Empty,
 			About: "Create a token with which machines can join the mesh.",
 			Body:  api.InviteRequest{}, Result: api.Invitation{},
@@ -24,7 +24,7 @@ func (n *Node) Calls() []admincalls.Call {
 			Handle: admincalls.WithDecoder(n.serveInvite),
 		},
 		{
-			Pattern: "GET /v1/features/enrollment/invitations", ID: "listInvitations", Since: "0.5.0",
+			Pattern: "GET /v1/features/enrollment/invitations", ID: "listInvitations",
 			Roles:    admincalls.Readers,
 			Needs:    datastate.Any,
 			About:    "List the tokens of this node with which machines can still join.",
@@ -33,7 +33,7 @@ func (n *Node) Calls() []admincalls.Call {
 			Handle:   admincalls.WithDecoder(n.serveInvitations),
 		},
 		{
-			Pattern: "POST /v1/features/enrollment/cancel", ID: "cancelInvitations", Since: "0.4.0",
+			Pattern: "POST /v1/features/enrollment/cancel", ID: "cancelInvitations",
 			Roles:    admincalls.Write,
 			Needs:    datastate.Any,
 			About:    "Cancel all tokens that this node has issued.",
@@ -42,7 +42,7 @@ func (n *Node) Calls() []admincalls.Call {
 			Handle:   admincalls.WithDecoder(n.serveCancel),
 		},
 		{
-			Pattern: "POST /v1/features/enrollment/revoke", ID: "revokeNode", Since: "0.4.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/features/enrollment/revoke", ID: "revokeNode", Roles: admincalls.Write,
 			Needs: datastate.Any,
 			About: "End a node's access by replacing the gossip key and the mesh CA. The call can take two minutes " +
 				"if that node is still running.",

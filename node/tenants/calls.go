@@ -12,7 +12,7 @@ func (s *Store) Calls() []admincalls.Call {
 	params := append([]admincalls.Param{name}, admincalls.WaitParams()...)
 	return admincalls.Group("Stored tenants", []admincalls.Call{
 		{
-			Pattern: "POST /v1/tenants/{name}/create", ID: "createTenant", Since: "0.8.0",
+			Pattern: "POST /v1/tenants/{name}/create", ID: "createTenant",
 			Roles: admincalls.Write | admincalls.Tenants,
 			Needs: datastate.Damaged,
 			About: "Create a stored tenant with its first API key. Only this response has the key. " +
@@ -31,7 +31,7 @@ func (s *Store) Calls() []admincalls.Call {
 			}),
 		},
 		{
-			Pattern: "POST /v1/tenants/{name}/keys/expire", ID: "setTenantKeyExpiry", Since: "0.8.0",
+			Pattern: "POST /v1/tenants/{name}/keys/expire", ID: "setTenantKeyExpiry",
 			Roles:  admincalls.Write | admincalls.Tenants,
 			Needs:  datastate.Damaged,
 			About:  "Give an API key a new expiry. A later expiry makes an expired key work again.",

@@ -9,7 +9,7 @@ import (
 func (c *cache) calls() []admincalls.Call {
 	return admincalls.Group("Response cache", []admincalls.Call{
 		{
-			Pattern: "POST /v1/features/cache/purge", ID: "purgeCache", Since: "0.4.0",
+			Pattern: "POST /v1/features/cache/purge", ID: "purgeCache",
 			Roles: admincalls.Write | admincalls.Purge,
 			Needs: datastate.Empty,
 			About: "Remove a route's responses from the cache of all nodes. If the wait times out, the late nodes " +

@@ -9,7 +9,7 @@ import (
 func (f *logins) calls() []admincalls.Call {
 	return admincalls.Group("Logins", []admincalls.Call{
 		{
-			Pattern: "POST /v1/features/login/logout", ID: "logOut", Since: "0.4.0", Roles: admincalls.Write,
+			Pattern: "POST /v1/features/login/logout", ID: "logOut", Roles: admincalls.Write,
 			Needs: datastate.Empty,
 			About: "End all logins of a user, or of all users. The call waits a few seconds at most for the other " +
 				"nodes, and lists the late nodes in `unconfirmed`.",

@@ -9,14 +9,14 @@ import (
 func (a *adminAPI) calls() []admincalls.Call {
 	return admincalls.Group("Maintenance mode", []admincalls.Call{
 		{
-			Pattern: "GET /v1/features/maintenance", ID: "listMaintenance", Since: "0.4.0", Roles: admincalls.Readers,
+			Pattern: "GET /v1/features/maintenance", ID: "listMaintenance", Roles: admincalls.Readers,
 			Needs:  datastate.Incomplete,
 			About:  "List the hosts in maintenance mode.",
 			Result: []api.Maintenance{},
 			Handle: admincalls.WithDecoder(a.list),
 		},
 		{
-			Pattern: "POST /v1/features/maintenance/on", ID: "beginMaintenance", Since: "0.4.0",
+			Pattern: "POST /v1/features/maintenance/on", ID: "beginMaintenance",
 			Roles: admincalls.Write,
 			Needs: datastate.Empty,
 			About: "Turn maintenance mode on for a host, or replace its settings. The call waits a few seconds at " +
@@ -30,7 +30,7 @@ func (a *adminAPI) calls() []admincalls.Call {
 			Handle: admincalls.WithDecoder(a.on),
 		},
 		{
-			Pattern: "POST /v1/features/maintenance/off", ID: "endMaintenance", Since: "0.4.0",
+			Pattern: "POST /v1/features/maintenance/off", ID: "endMaintenance",
 			Roles: admincalls.Write,
 			Needs: datastate.Incomplete,
 			About: "Turn maintenance mode off for a host. The call waits a few seconds at most for the other nodes, " +

@@ -32,7 +32,6 @@ func (a *adminAPI) calls() []admincalls.Call {
 		{
 			Pattern: "GET /v1/features/region-drains",
 			ID:      "listRegionDrains",
-			Since:   "0.8.0",
 			Roles:   admincalls.Readers,
 			Needs:   datastate.Incomplete,
 			About:   "List the drained regions.",
@@ -42,7 +41,6 @@ func (a *adminAPI) calls() []admincalls.Call {
 		{
 			Pattern: "POST /v1/features/region-drains/drain",
 			ID:      "drainRegion",
-			Since:   "0.8.0",
 			Roles:   admincalls.Write,
 			Needs:   datastate.Empty,
 			About:   "Take the endpoints of a region out of use." + waits,
@@ -58,7 +56,6 @@ func (a *adminAPI) calls() []admincalls.Call {
 		{
 			Pattern:  "POST /v1/features/region-drains/undrain",
 			ID:       "undrainRegion",
-			Since:    "0.8.0",
 			Roles:    admincalls.Write,
 			Needs:    datastate.Incomplete,
 			About:    "End the drain of a region." + waits,

@@ -86,7 +86,7 @@ func described(table []call, group string) (calls []call) {
 	return calls
 }
 
-func TestEveryCallHasRolesAndARelease(t *testing.T) {
+func TestEveryCallHasRolesAndAnID(t *testing.T) {
 	t.Parallel()
 	release := regexp.MustCompile(`^\d+\.\d+\.\d+$`)
 	ids := map[string]bool{}
@@ -94,8 +94,8 @@ func TestEveryCallHasRolesAndARelease(t *testing.T) {
 		if c.Roles == 0 {
 			t.Errorf("%s has no roles", c.Pattern)
 		}
-		if !release.MatchString(c.Since) {
-			t.Errorf("%s has the release %q, want one such as 0.7.0", c.Pattern, c.Since)
+		if c.Since != "" && !release.MatchString(c.Since) {
+			t.Errorf("%s has the release %q, want one such as 0.10.0", c.Pattern, c.Since)
 		}
 		if c.Group == "" {
 			continue // package node tests that these are only the pages for people
@@ -116,7 +116,7 @@ func TestTheClientHasTheCurrentListOfReleases(t *testing.T) {
 	var lines []string
 	for _, c := range readTable(t) {
 		_, path, _ := strings.Cut(c.Pattern, " ")
-		if c.Since != "0.1.0" {
+		if c.Since != "" {
 			lines = append(lines, fmt.Sprintf("%s %s\n", path, c.Since))
 		}
 		for _, p := range c.Params {
