@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/node/keystore"
 	"github.com/meshgw/meshgw/node/local"
 	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/migrate"
 	"github.com/meshgw/meshgw/node/settings"
 )
 
@@ -38,7 +39,7 @@ func namedLog(log zerolog.Logger, node settings.Identity) zerolog.Logger {
 	return log.With().Str("node", node.Name).Str("region", node.Region).Logger()
 }
 
-// open locks the data directory, and begins a new incarnation of the node.
+// open locks and migrates the data directory, and begins a new incarnation of the node.
 func (l *localNode) open() (err error) {
 	l.env = l.env.withSkew(&l.skew)
 	l.CPUTime = l.env.cpuTime
@@ -48,9 +49,23 @@ func (l *localNode) open() (err error) {
 	if l.Dir, err = datadir.Open(l.Config.DataDir, l.Log); err != nil {
 		return err
 	}
+	if err := migrate.Check(l.Config.DataDir); err != nil {
+		l.Dir.Close()
+		l.Dir = nil // close must not remove files of a later release
+		return err
+	}
 	// The ready file is removed only now, because a node that holds the directory may still serve.
 	l.removeReady()
 	if err := keystore.InstallInitialKeyring(&l.Config.Gossip, l.Log); err != nil {
+		return err
+	}
+	err = migrate.Run(migrate.Env{
+		Dir:         datadir.Deferring{Dir: l.Dir},
+		KeyringFile: l.Config.Gossip.KeyringFile,
+		Now:         l.Now,
+		Log:         l.Log,
+	})
+	if err != nil {
 		return err
 	}
 	l.Identity, err = l.Dir.BeginAs(l.Config.Node.Name)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/gossip/keyring"
+	"github.com/meshgw/meshgw/node/migrate"
 )
 
 // A backup has four parts:
@@ -42,6 +43,9 @@ type Header struct {
 	Key      string    `json:"key,omitempty"`  // the fingerprint of the gossip key; empty without encryption
 	States   []State   `json:"states"`
 	Warnings []string  `json:"warnings,omitempty"` // what the backup lacks
+
+	// Migration is the number of the last migration that the saving node knew. It is zero up to 0.9.0.
+	Migration int `json:"migration,omitempty"`
 }
 
 // State describes the snapshot of one replicated state.
@@ -65,7 +69,7 @@ type snapshot struct {
 	data []byte
 }
 
-// encode returns the content of a backup file. It fills in the header's format, key and states.
+// encode returns the content of a backup file. It fills in the header's format, migration, key and states.
 func encode(header Header, snapshots []snapshot, keys Keyring) ([]byte, error) {
 	parts := [][]byte{nil} // the first part is the list of states
 	for _, s := range snapshots {
@@ -81,6 +85,7 @@ func encode(header Header, snapshots []snapshot, keys Keyring) ([]byte, error) {
 	body := keys.Seal(slices.Concat(parts...))
 
 	header.Format = format
+	header.Migration = migrate.Latest()
 	header.Key = keyring.Fingerprint(body) // the primary key can change at any moment, so ask the body
 	header.Created = header.Created.UTC().Truncate(time.Second)
 	line, err := json.Marshal(header)

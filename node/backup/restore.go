@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/enroll/membership"
+	"github.com/meshgw/meshgw/node/migrate"
 
 	"github.com/meshgw/meshgw/internal/state/datadir"
 )
@@ -47,6 +49,13 @@ type Restored struct {
 
 // Restore writes the data directory of the first node of a new mesh. After an error, the directory has no data.
 func (b *Backup) Restore(to Target) (Restored, error) {
+	if b.Migration > migrate.Latest() {
+		return Restored{}, fmt.Errorf(
+			"the backup is from meshgw %s, which has migrated its data (to step %d, and this release knows %d): "+
+				"restore it with that release, or use a backup from before the upgrade",
+			b.Version, b.Migration, migrate.Latest(),
+		)
+	}
 	if err := to.checkEmpty(); err != nil {
 		return Restored{}, err
 	}
@@ -214,6 +223,13 @@ func (d *newDir) fill(id meshrecord.ID, keys gossipKeys, snapshots []snapshot) e
 		if err := d.writeState(s, keys); err != nil {
 			return err
 		}
+	}
+	env := migrate.Env{Dir: d, Now: time.Now, Log: zerolog.Nop()}
+	if keys.ofNode() != nil {
+		env.KeyringFile = filepath.Join(d.path, membership.KeyringFile)
+	}
+	if err := migrate.Run(env); err != nil {
+		return err
 	}
 	for _, name := range []string{lockFile, membership.KeyringFile} {
 		if err := d.giveToOwner(name); err != nil && !errors.Is(err, fs.ErrNotExist) {

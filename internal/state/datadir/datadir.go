@@ -32,6 +32,7 @@ type Dir struct {
 	unmoved     sync.Map // the files that need recovery but could not be renamed, as on a read-only disk
 	writes      writes
 	notes       notes
+	deferred    deferred
 	beforeClose func() // nil = nothing
 }
 
@@ -104,6 +105,9 @@ func (d *Dir) Close() {
 
 // Read returns the content of a file, or nil if it does not exist.
 func (d *Dir) Read(name string) ([]byte, error) {
+	if data, ok := d.deferred.find(name); ok {
+		return data, nil
+	}
 	data, err := os.ReadFile(filepath.Join(d.path, name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -129,7 +133,10 @@ func ReadJSON[T any](d *Dir, name string) (T, error) {
 // Write replaces a file. After a crash, the file has either the old or the new content; once
 // Write has returned nil, the new.
 func (d *Dir) Write(name string, data []byte) error {
-	err := d.write(name, data)
+	err := d.deferred.flush(d.write)
+	if err == nil {
+		err = d.write(name, data)
+	}
 	d.failures.record(name, err, time.Now())
 	return err
 }
@@ -154,6 +161,10 @@ func (d *Dir) write(name string, data []byte) error {
 // Append adds data to the end of a file that Write has created. Once it has returned nil, the data outlives a crash.
 // After an error or a crash, the file may end with a part of the data.
 func (d *Dir) Append(name string, data []byte) error {
+	if err := d.deferred.flush(d.write); err != nil {
+		d.failures.record(name, err, time.Now())
+		return err
+	}
 	sched.Yield()
 	defer d.writes.begin()()
 	err := writeSynced(filepath.Join(d.path, name), os.O_APPEND, data)
@@ -217,17 +228,23 @@ func (d *Dir) List(folder string) (names []string, err error) {
 
 // Exists reports whether a file exists.
 func (d *Dir) Exists(name string) bool {
+	if _, ok := d.deferred.find(name); ok {
+		return true
+	}
 	_, err := os.Stat(filepath.Join(d.path, name))
 	return err == nil
 }
 
 // Rename renames a file. It replaces a file that has the new name.
 func (d *Dir) Rename(from, to string) error {
+	d.deferred.drop(from)
+	d.deferred.drop(to)
 	return os.Rename(filepath.Join(d.path, from), filepath.Join(d.path, to))
 }
 
 // Remove deletes a file if it exists.
 func (d *Dir) Remove(name string) {
+	d.deferred.drop(name)
 	if err := os.Remove(filepath.Join(d.path, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		d.log.Warn().Err(err).Msg("could not remove a file of the data directory")
 	}
@@ -235,6 +252,7 @@ func (d *Dir) Remove(name string) {
 
 // Delete is like Remove, but returns an error unless the file stays deleted after a crash.
 func (d *Dir) Delete(name string) error {
+	d.deferred.drop(name)
 	defer d.writes.begin()()
 	if err := os.Remove(filepath.Join(d.path, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err

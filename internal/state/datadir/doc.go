@@ -2,6 +2,7 @@
 // ledger.journal.snapshot is replaced atomically by a rename. A damaged file is set aside and logged, so it never keeps a node
 // from starting. The data directory has these files:
 //
+//   - manifest.json: the number of the last migration, which keeps earlier releases out
 //   - identity.json: the node's id, its name, how often it has started
 //   - mesh.snapshot: whether the node has all data of its mesh, and the ID of that mesh
 //   - peers.json: the peers that the node tries to join

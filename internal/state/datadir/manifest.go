@@ -1,0 +1,61 @@
+package datadir
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// ManifestFile is the name of the manifest in the data directory.
+const ManifestFile = "manifest.json"
+
+// Manifest describes a data directory as a whole. Earlier releases read it to decide whether they may use the
+// directory, so it must stay a JSON object. They ignore fields that they do not know.
+type Manifest struct {
+	Migration int `json:"migration"` // the number of the last step of package migrate
+}
+
+// ManifestDir stores the manifest. Dir and Deferring implement it.
+type ManifestDir interface {
+	Read(name string) ([]byte, error)
+	Write(name string, data []byte) error
+	SetAside(name string, why error)
+}
+
+// PeekManifest returns the manifest of the directory at path, and changes nothing. It returns the zero value if the
+// manifest is missing or damaged.
+func PeekManifest(path string) (Manifest, error) {
+	data, err := os.ReadFile(filepath.Join(path, ManifestFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Manifest{}, fmt.Errorf("read %s: %w", ManifestFile, err)
+	}
+	var m Manifest
+	_ = json.Unmarshal(data, &m) // ReadManifest reports the damage
+	return m, nil
+}
+
+// ReadManifest is like PeekManifest, but sets a damaged manifest aside.
+func ReadManifest(dir ManifestDir) (Manifest, error) {
+	var m Manifest
+	data, err := dir.Read(ManifestFile)
+	if err != nil || data == nil {
+		return m, err
+	}
+	if damage := json.Unmarshal(data, &m); damage != nil {
+		dir.SetAside(ManifestFile, damage)
+		m = Manifest{}
+	}
+	return m, nil
+}
+
+// WriteManifest replaces the manifest.
+func WriteManifest(dir ManifestDir, m Manifest) error {
+	data, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return dir.Write(ManifestFile, data)
+}
