@@ -1,10 +1,12 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,9 +22,10 @@ const MaxAnswer = 4 << 20
 
 // Errors of Call.
 var (
-	ErrNotAlive    = errors.New("not alive") // the member is not known to be alive
-	ErrKey         = stream.ErrKey           // the two nodes have no gossip key in common
-	ErrCertificate = stream.ErrCertificate   // only one of the two nodes has a mesh certificate
+	ErrNotAlive    = errors.New("not alive")  // the member is not known to be alive
+	ErrNoService   = errors.New("no service") // the member's release does not have the service
+	ErrKey         = stream.ErrKey            // the two nodes have no gossip key in common
+	ErrCertificate = stream.ErrCertificate    // only one of the two nodes has a mesh certificate
 )
 
 // calls opens streams to other nodes, calls their services, and answers their calls. It
@@ -69,7 +72,10 @@ func (c *calls) call(ctx context.Context, member, service string, request []byte
 	if err != nil && ctx.Err() != nil {
 		return nil, context.Cause(ctx) // the end of ctx closed the connection
 	}
-	return answer, err
+	if err != nil {
+		return nil, cmp.Or(ParseNoService(err.Error(), service), err)
+	}
+	return answer, nil
 }
 
 // callAt makes one call. It never repeats a call that has failed, because the request may have arrived.
@@ -127,7 +133,17 @@ func limitSize(serve Service) Service {
 	}
 }
 
-func errNoService(name string) error { return fmt.Errorf("no service %q", name) }
+// errNoService returns ErrNoService for a service. Other nodes recognize its text, so the text must not change.
+func errNoService(name string) error { return fmt.Errorf("%w %q", ErrNoService, name) }
+
+// ParseNoService returns an ErrNoService if failure is the text of that error for a call of service, or else nil.
+// Errors travel between nodes as text.
+func ParseNoService(failure, service string) error {
+	if err := errNoService(service); strings.HasSuffix(failure, err.Error()) {
+		return err
+	}
+	return nil
+}
 
 // rejected counts what the server of streams rejects.
 func (c *calls) rejected(reason stream.Reason, from net.Addr, err error) {

@@ -150,7 +150,6 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	f.UnusableSecrets = unusable[:min(len(unusable), maxFailures)]
 	f.TenantClashes = n.tenants.Clashes(maxFailures)
 	f.UnservedTenants = n.tenants.Unserved(n.routes.Table(), maxFailures)
-	f.IgnoringPlacements = n.tenants.IgnoringPlacements()
 	f.Unverified = unverified(n.routes.Table())
 	f.Keys, f.Sealed = n.keys.keyUsage(n.self.Now().UTC())
 	f.Started = n.self.Started.UTC()

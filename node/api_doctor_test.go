@@ -13,7 +13,7 @@ import (
 
 func TestTheDoctorNamesAnUnsupportedNodeAndShowsNothingOfItsAnswer(t *testing.T) {
 	t.Parallel()
-	m := besideOldNode(t, roster.Report{Build: "0.4.0", Capability: roster.LimitCalls}, api.MemberAlive)
+	m := besideOldNode(t, roster.Report{Build: "0.8.0", Capability: 5}, api.MemberAlive)
 	results := members.RejectUnsupported([]calls.Result{
 		{Node: "a", Data: []byte(`{"node":"a"}`)},
 		{Node: "b", Data: []byte(`{"node":"b"}`)},
@@ -30,19 +30,19 @@ func TestTheDoctorNamesAnUnsupportedNodeAndShowsNothingOfItsAnswer(t *testing.T)
 			findings = append(findings, f.What)
 		}
 	}
-	if len(findings) != 1 || findings[0] != adviceFor040 {
-		t.Errorf("got the findings %q, want only %q", findings, adviceFor040)
+	if len(findings) != 1 || findings[0] != adviceFor080 {
+		t.Errorf("got the findings %q, want only %q", findings, adviceFor080)
 	}
 }
 
-const adviceFor040 = "old runs meshgw 0.4.0, which is too old for this mesh: upgrade it one release at a time to 0.5.0 or later, or stop it"
+const adviceFor080 = "old runs meshgw 0.8.0, which is too old for this mesh: upgrade it one release at a time to 0.9.0 or later, or stop it"
 
-// besideOldNode returns a mesh with a node of this release, a node of 0.5.0, a node without a report, and the node "old".
+// besideOldNode returns a mesh with a node of this release, a node of 0.9.0, a node without a report, and the node "old".
 func besideOldNode(t *testing.T, old roster.Report, status string) *members.List {
 	t.Helper()
 	reports := map[string]roster.Report{
-		"a":   {Build: "0.5.0", Capability: roster.LimitInquiries},
-		"b":   {Build: "0.6.0", Capability: roster.LimitResets},
+		"a":   {Build: "0.10.0", Capability: roster.CurrentCapability},
+		"b":   {Build: "0.9.0", Capability: roster.Capability090},
 		"old": old,
 	}
 	return testMembers(t, reports, member("a", api.MemberAlive), member("b", api.MemberAlive), member("joining", api.MemberAlive), member("old", status))

@@ -5,14 +5,11 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/limits"
-	"github.com/meshgw/meshgw/node/members"
-	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -30,13 +27,6 @@ func (n *Node) ResetLimit(ctx context.Context, r api.LimitResetRequest, by strin
 	key, err := n.keyToReset(ctx, rule, tenant, r)
 	if err != nil {
 		return api.LimitReset{}, err
-	}
-	if older := members.Before(roster.LimitResets, n.members.All()); len(older) > 0 {
-		return api.LimitReset{}, api.NewProblem(
-			http.StatusConflict,
-			"nothing was reset, because these nodes run meshgw 0.5.0 or older: %s. Upgrade or remove them first",
-			strings.Join(older, ", "),
-		)
 	}
 	hash, err := n.limiter.Reset(limits.RateOf(rule), key)
 	if err != nil {

@@ -3,14 +3,11 @@ package node
 import (
 	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/node/members"
-	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/quota/ledger"
 )
 
@@ -30,7 +27,7 @@ func (n *Node) extraCall() admincalls.Call {
 		Body:   api.TenantExtra{}, Result: api.TenantQuota{},
 		Statuses: admincalls.Statuses{
 			404: "There is no such tenant, or it has no such limit that counts by tenant alone.",
-			409: "A member runs a version without extra amounts, or the mesh has no room for more of them.",
+			409: "The mesh has no room for more extra amounts.",
 			422: "The amount is missing or out of range, or the limit is not a monthly quota of the whole mesh.",
 			507: admincalls.DiskFull,
 		},
@@ -52,11 +49,6 @@ func (n *Node) setTenantExtra(name string, ask api.TenantExtra, by string) (api.
 	key, err := usage.MonthlyKey(ask.Limit)
 	if err != nil {
 		return api.TenantQuota{}, err
-	}
-	if older := members.Before(roster.LimitLedger, n.members.All()); len(older) > 0 {
-		return api.TenantQuota{}, api.NewProblem(http.StatusConflict,
-			"nothing was changed, because these nodes run meshgw 0.8.0 or older: %s. Upgrade or remove them first",
-			strings.Join(older, ", "))
 	}
 	switch err := n.limitState.Books().SetExtra(key, *ask.Amount); {
 	case errors.Is(err, ledger.ErrTooManyExtras):

@@ -8,14 +8,12 @@ import (
 	"strconv"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/gossip/wire"
-	"github.com/meshgw/meshgw/internal/oldernodes"
+	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/state/confirm"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/node/members/roster"
 )
 
-// Services by which a node learns that another node has saved a change. Version 0.8.0 added them.
+// Services by which a node learns that another node has saved a change.
 const (
 	confirmRoutesService = "routes-confirm" // the request is a version in decimal
 	confirmBanService    = "bans-confirm"   // the request is the entry of the ban
@@ -36,7 +34,7 @@ func (n *Node) confirmingMesh() confirm.Mesh {
 		},
 		Call: func(ctx context.Context, node, service string, request []byte) ([]byte, error) {
 			answer, err := n.mesh.Call(ctx, node, service, request)
-			if err != nil && oldernodes.LacksService(err.Error(), service) {
+			if errors.Is(err, gossip.ErrNoService) {
 				return nil, confirm.ErrUnsupported
 			}
 			return answer, err
@@ -60,54 +58,19 @@ func (n *Node) serveConfirmRoutes(request []byte) ([]byte, error) {
 type confirmer struct{ n *Node }
 
 func (c confirmer) ConfirmRoutes(ctx context.Context, node string, version uint64) error {
-	if c.isOlder(node) {
-		return nil // such a node confirms a version by serving it
-	}
 	// Gossip carries the routes around a broken link, so the confirmation must get around it too.
 	_, err := c.n.calls.callWithDetour(ctx, node, confirmRoutesService, strconv.AppendUint(nil, version, 10))
-	if err != nil && oldernodes.LacksService(err.Error(), confirmRoutesService) {
-		return nil // the node has gone back to an older release since its last report
-	}
 	return err
 }
 
-// isOlder reports whether a node is known to run a release before 0.8.0. It would count a call of a newer service as
-// a rejected message.
-func (c confirmer) isOlder(node string) bool {
-	report := c.n.members.Roster.Find(node)
-	return report != nil && report.Capability < roster.LimitRegions
-}
-
 func (c confirmer) AwaitSecret(ctx context.Context, name string, o api.WaitOptions) api.Confirmations {
-	entry := c.n.secrets.Values().AppendEntry(nil, name)
-	return c.meshFor(secretsState, entry).Await(ctx, o, c.n.secrets.ConfirmRequest(name))
+	return c.n.confirmingMesh().Await(ctx, o, c.n.secrets.ConfirmRequest(name))
 }
 
 func (c confirmer) AwaitBan(ctx context.Context, network netip.Prefix, o api.WaitOptions) api.Confirmations {
-	entry := c.n.bans.Entry(network)
-	return c.meshFor(bansState, entry).Await(ctx, o, confirm.Request{
+	return c.n.confirmingMesh().Await(ctx, o, confirm.Request{
 		Service: confirmBanService,
-		Body:    entry,
+		Body:    c.n.bans.Entry(network),
 		Flush:   func() error { return nil }, // each change of a ban is written
 	})
-}
-
-// deliverService is the service with which gossip hands entries of any state to a node.
-const deliverService = "deliver"
-
-// meshFor returns a mesh in which nodes before 0.8.0 also confirm an entry of a state. They lack the services for
-// secrets and bans, so they get the entry as gossip would send it, and confirm it from memory.
-func (c confirmer) meshFor(state string, entry []byte) confirm.Mesh {
-	mesh := c.n.confirmingMesh()
-	call := mesh.Call
-	mesh.Call = func(ctx context.Context, node, service string, request []byte) ([]byte, error) {
-		if !c.isOlder(node) {
-			answer, err := call(ctx, node, service, request)
-			if !errors.Is(err, confirm.ErrUnsupported) {
-				return answer, err
-			}
-		}
-		return call(ctx, node, deliverService, wire.Sync{State: state, Delta: entry}.Encode())
-	}
-	return mesh
 }

@@ -240,6 +240,14 @@ func (d *meshDNS) zone(all []members.Info, doubts zoneDoubts) *dnszone.Zone {
 		if current := d.members.Roster.Find(report.Name); current == nil || current.ID != report.ID {
 			continue // another machine has taken over the name
 		}
+		if report.IsUnsupported() {
+			// Without addresses it is in no answer, not even as the last resort, and the name of its region remains.
+			mesh.Nodes = append(
+				mesh.Nodes,
+				dnszone.Node{Name: report.Name, Region: report.Region, State: dnszone.Failed},
+			)
+			continue
+		}
 		mesh.Nodes = append(mesh.Nodes, dnszone.Node{
 			Name:      report.Name,
 			Region:    report.Region,

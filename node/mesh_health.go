@@ -174,13 +174,15 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 	m := &dataplane.Mesh{RoundTrip: map[string]time.Duration{}, Links: map[string]string{}, Trials: x.trials()}
 	m.Doubted = map[string]time.Time{}
-	m.Older = map[string]bool{}
 	own := x.failoverPeer(x.self())
 	m.Words = x.health.VerdictChanges() // read before the reports, so that no change is missed
 	all := x.members.All()
 	peers := make([]failover.Peer, 0, len(all))
 	var unreached []string
 	for _, info := range all {
+		if info.Report.IsUnsupported() {
+			continue // it would ignore the regions of tenants, and its requests would not be billed
+		}
 		if mayRefuteFailure(now, info, own.Region) {
 			m.Doubted[info.Member.Name] = info.Member.Failed
 			m.Words += xxhash.Sum64String(info.Member.Name)
@@ -199,9 +201,6 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 		}
 		if addr := members.ListenerAddr(report.Listen.Mesh, info.Member.Addr); addr != "" && report.Name != x.shunned {
 			m.Links[report.Name] = addr
-		}
-		if members.IsBefore060(report.Build) {
-			m.Older[report.Name] = true
 		}
 	}
 	m.Words += xxhash.Sum64String(strings.Join(unreached, "/"))

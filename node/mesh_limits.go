@@ -93,12 +93,6 @@ func (g limitMesh) SendToService(member, service string, data []byte) {
 	g.mesh.SendDatagram(member, service, data)
 }
 
-// HasServices reports whether a member knows these services. An older node would count their datagrams as rejected.
-func (g limitMesh) HasServices(member string) bool {
-	report := g.members.Roster.Find(member)
-	return report != nil && report.Capability >= roster.LimitRegions
-}
-
 // datagramServices returns the receivers of all datagrams, by service.
 func (n *Node) datagramServices() map[string]func([]byte) {
 	services := n.states.Datagrams()
@@ -132,7 +126,7 @@ func (g limitMesh) Peers() (peers []books.Peer) {
 		peer := books.Peer{Name: m.Name, RTT: m.RTT, IsAlive: info.Alive()}
 		if info.Report.ID != "" {
 			peer.ID = limits.NodeID(info.Report.ID)
-			peer.IsOlder = info.Report.Capability < roster.LimitLedger
+			peer.IsOlder = info.Report.IsUnsupported()
 		}
 		peers = append(peers, peer)
 	}

@@ -3,8 +3,6 @@ package node
 import (
 	"cmp"
 
-	"github.com/meshgw/meshgw/node/members"
-	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -15,12 +13,8 @@ func newTenants(n *Node) *tenants.Store {
 		Now:         n.self.Now,
 		Log:         n.self.Log,
 		Tables:      n.tablesInService,
-		OlderNodes:  func() []string { return members.Before(roster.LimitPlans, n.members.All()) },
 		HasCaughtUp: func() bool { return isClosed(n.mesh.Synced(tenantsState)) },
 		Mesh:        n.confirmingMesh(),
-
-		WithoutBillingDays: func() []string { return members.Before(roster.LimitRegions, n.members.All()) },
-		WithoutCells:       func() []string { return members.Before(roster.LimitLedger, n.members.All()) },
 	})
 }
 

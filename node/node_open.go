@@ -321,8 +321,6 @@ func (n *Node) tableHooks() routes.Hooks {
 
 		MemberSynced:      n.mesh.Synced(routesState),
 		UnknownRegions:    n.unknownRegions,
-		WithoutMonths:     func() []string { return members.Before(roster.LimitPlans, n.members.All()) },
-		WithoutOverage:    func() []string { return members.Before(roster.LimitLedger, n.members.All()) },
 		AdminAddress:      func() string { return n.ports.Bound.Admin },
 		MissingSecrets:    n.secrets.Missing,
 		LacksForListeners: n.tableListeners.Lacks,

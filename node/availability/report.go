@@ -78,8 +78,8 @@ func NewReport(
 // State returns the report without addresses and routes.
 func (r *Report) State() roster.Report {
 	node := r.constant
-	node.Reports = roster.NewestReports
-	node.Capability = roster.LimitLedger
+	node.Reports = roster.ReportsLevel
+	node.Capability = roster.CurrentCapability
 	node.Weight = int(r.weight.Load())
 	node.Phase = r.Phase()
 	node.Load = *r.load.Load()

@@ -28,8 +28,6 @@ type serviceMesh interface {
 	Region() string
 	// SendToService sends a datagram to one of the Services of another node. It does not keep data.
 	SendToService(member, service string, data []byte)
-	// HasServices reports whether a member runs a release that has the Services.
-	HasServices(member string) bool
 }
 
 // Receive accepts a datagram that another node has passed to Mesh.Send.

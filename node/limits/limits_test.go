@@ -71,8 +71,6 @@ func (n *node) SendToService(member, service string, data []byte) {
 	})
 }
 
-func (n *node) HasServices(string) bool { return true }
-
 func (n *node) Region() string { return n.region }
 
 func (n *node) deliver(member string, receive func(to *node)) {

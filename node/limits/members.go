@@ -93,7 +93,7 @@ func (l *Limiter) probePaths(now time.Duration, members []Member, states map[str
 	if len(states) > 0 && l.services != nil {
 		for _, m := range members {
 			isRunning := m.State == quota.Alive && states[m.Name] != reach.Refusing
-			if m.ID != l.self && isRunning && l.services.HasServices(m.Name) {
+			if m.ID != l.self && isRunning {
 				isCutOff := states[m.Name] == reach.CutOff
 				peers = append(peers, relayPeer{ID: m.ID, Region: m.Region, RTT: m.RTT, CutOff: isCutOff})
 			}

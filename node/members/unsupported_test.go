@@ -11,14 +11,14 @@ import (
 	"github.com/meshgw/meshgw/node/members/roster"
 )
 
-const adviceFor040 = "old runs meshgw 0.4.0, which is too old for this mesh: upgrade it one release at a time to 0.5.0 or later, or stop it"
+const adviceFor080 = "old runs meshgw 0.8.0, which is too old for this mesh: upgrade it one release at a time to 0.9.0 or later, or stop it"
 
-// besideOldNode returns a mesh with a node of this release, a node of 0.5.0, a node without a report, and the node "old".
+// besideOldNode returns a mesh with a node of this release, a node of 0.9.0, a node without a report, and the node "old".
 func besideOldNode(t *testing.T, old roster.Report, status string) *List {
 	t.Helper()
 	reports := map[string]roster.Report{
-		"a":   {Build: "0.5.0", Capability: roster.LimitInquiries},
-		"b":   {Build: "0.6.0", Capability: roster.LimitResets},
+		"a":   {Build: "0.9.0", Capability: roster.Capability090},
+		"b":   {Build: "0.10.0", Capability: roster.CurrentCapability},
 		"old": old,
 	}
 	return testMembers(t, reports, member("a", api.MemberAlive), member("b", api.MemberAlive), member("joining", api.MemberAlive), member("old", status))
@@ -27,8 +27,8 @@ func besideOldNode(t *testing.T, old roster.Report, status string) *List {
 func TestAnUnsupportedNodeIsLoggedOnceForEachVersion(t *testing.T) {
 	t.Parallel()
 	v030 := roster.Report{Build: "96a354a"}
-	v040 := roster.Report{Build: "0.4.0", Capability: roster.LimitCalls}
-	v050 := roster.Report{Build: "0.5.0", Capability: roster.LimitInquiries}
+	v080 := roster.Report{Build: "0.8.0", Capability: 5}
+	v090 := roster.Report{Build: "0.9.0", Capability: roster.Capability090}
 	var logged map[string]string
 	for _, step := range []struct {
 		name   string
@@ -41,9 +41,9 @@ func TestAnUnsupportedNodeIsLoggedOnceForEachVersion(t *testing.T) {
 		{"stays", v030, api.MemberAlive, ""},
 		{"fails", v030, api.MemberFailed, ""},
 		{"returns", v030, api.MemberAlive, ""},
-		{"is upgraded to 0.4.0", v040, api.MemberAlive, adviceFor040},
-		{"is upgraded to 0.5.0", v050, api.MemberAlive, ""},
-		{"is downgraded", v040, api.MemberAlive, adviceFor040},
+		{"is upgraded to 0.8.0", v080, api.MemberAlive, adviceFor080},
+		{"is upgraded to 0.9.0", v090, api.MemberAlive, ""},
+		{"is downgraded", v080, api.MemberAlive, adviceFor080},
 	} {
 		var out bytes.Buffer
 		logged = logNewUnsupported(besideOldNode(t, step.report, step.status).All(), logged, zerolog.New(&out))

@@ -1,7 +1,6 @@
 package routes
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -82,10 +81,6 @@ type Hooks struct {
 	UnknownRegions func(*routetable.Spec) routetable.Problems
 	// MissingSecrets warns about secrets that a table names and the mesh does not have. It may be nil.
 	MissingSecrets func(*routetable.Table) routetable.Problems
-	// WithoutMonths returns the names of the members that cannot enforce a monthly rate. It may be nil.
-	WithoutMonths func() []string
-	// WithoutOverage returns the names of the members that do not know plan_overage. It may be nil.
-	WithoutOverage func() []string
 	// AdminAddress returns the address at which this node's admin port listens, as IP:PORT. It may be nil.
 	AdminAddress func() string
 	// NodeListeners returns the names of the listeners in this node's settings, and the names of the listeners
@@ -294,9 +289,6 @@ func (r *Routes) commitEdit(prepare func() (*replica.PreparedEdit, error), dryRu
 	defer r.saveMu.Unlock()
 	for {
 		p, err := prepare()
-		if err == nil {
-			err = cmp.Or(r.checkMonthlyRates(p), r.checkOverage(p))
-		}
 		if err != nil || dryRun || p.NoChange() {
 			return p, err
 		}

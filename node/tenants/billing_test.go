@@ -243,23 +243,6 @@ routes: [{name: shop, match: {path_prefix: /shop}, limits: [monthly, fast], resp
 	}
 }
 
-func TestABillingDayIsRefusedWhileAMemberWouldIgnoreIt(t *testing.T) {
-	t.Parallel()
-	r := newReplica(t)
-	r.withoutBillingDays = []string{"old-1"}
-	r.put("acme", "free")
-	_, putErr := r.PutTenant(t.Context(), "acme", api.TenantRequest{Plan: "pro", BillingDay: new(5)}, asOperator)
-	_, createErr := r.CreateTenant(t.Context(), "new", api.TenantSignUp{Plan: "pro", BillingDay: new(5)}, asOperator)
-	batch := api.TenantBatch{Tenants: []api.TenantRecord{{Name: "new", Plan: "pro", BillingDay: new(5)}}}
-	_, importErr := r.ImportTenants(t.Context(), batch, asOperator)
-	for _, err := range []error{putErr, createErr, importErr} {
-		wantProblem(t, err, http.StatusConflict, "0.7.0 or older: old-1")
-	}
-	if r.Has("new") || r.Find("acme").Plan != "free" {
-		t.Error("a refused call has changed a tenant")
-	}
-}
-
 func TestCostsAndShadowLimitsFollowTheBillingDay(t *testing.T) {
 	t.Parallel()
 	const routes = `

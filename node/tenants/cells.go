@@ -3,7 +3,6 @@ package tenants
 import (
 	"cmp"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -45,24 +44,7 @@ func orZero[T any](field *T) (value T) {
 	return value
 }
 
-// checkPlacement checks a cell and a list of regions that are about to be written. Both may be empty.
-func (d *draft) checkPlacement(cell string, regions []string) error {
-	if err := checkPlacementNames(cell, regions); err != nil {
-		return err
-	}
-	if len(d.withoutCells) == 0 || (cell == "" && len(regions) == 0) {
-		return nil
-	}
-	field := "regions"
-	if cell != "" {
-		field = "cell"
-	}
-	return api.NewProblem(http.StatusConflict,
-		"%s: nothing was changed, because these nodes run meshgw 0.8.0 or older: %s. Upgrade or remove them first",
-		field, strings.Join(d.withoutCells, ", "))
-}
-
-func checkPlacementNames(cell string, regions []string) error {
+func checkPlacement(cell string, regions []string) error {
 	if cell != "" && !routetable.IsName(cell) {
 		return invalid("cell", errName)
 	}
@@ -101,7 +83,7 @@ func (im *importer) importPlacement(t api.TenantRecord, ids []uint64, old settin
 	case old.cell.version != 0:
 		im.report(api.ImportCellKept, t.Name, "", keptInsteadOf(cell, t.Cell))
 	default:
-		if err := im.checkPlacement(t.Cell, nil); err != nil {
+		if err := checkPlacement(t.Cell, nil); err != nil {
 			return err
 		}
 		cell = t.Cell
@@ -114,7 +96,7 @@ func (im *importer) importPlacement(t api.TenantRecord, ids []uint64, old settin
 	case old.regions.version != 0:
 		im.report(api.ImportRegionsKept, t.Name, "", keptInsteadOf(regions, joinRegions(t.Regions)))
 	default:
-		if err := im.checkPlacement("", t.Regions); err != nil {
+		if err := checkPlacement("", t.Regions); err != nil {
 			return err
 		}
 		regions = joinRegions(t.Regions)
@@ -133,13 +115,6 @@ func areSameRegions(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-func (s *Store) withoutCells() []string {
-	if s.cfg.WithoutCells == nil {
-		return nil
-	}
-	return s.cfg.WithoutCells()
-}
-
 // Groups returns the number of stored tenants by plan, cell and regions.
 func (s *Store) Groups() placement.Counts {
 	s.mu.Lock()
@@ -150,22 +125,4 @@ func (s *Store) Groups() placement.Counts {
 // Unserved describes up to limit cases in which a route of a table must respond with 503 to tenants that it admits.
 func (s *Store) Unserved(table *routetable.Table, limit int) []string {
 	return placement.Gaps(table, s.Groups(), table.Tenants(), limit)
-}
-
-// IgnoringPlacements returns the members that ignore cells and regions, if any tenant has either.
-func (s *Store) IgnoringPlacements() []string {
-	older := s.withoutCells()
-	if len(older) == 0 {
-		return nil
-	}
-	groups := s.Groups()
-	for _, t := range s.cfg.Tables()[0].Tenants() {
-		groups.Add(placement.GroupOf(t), 1)
-	}
-	for g := range groups {
-		if g.Cell != "" || g.Regions.IsRestricted() {
-			return older
-		}
-	}
-	return nil
 }

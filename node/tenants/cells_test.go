@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"os"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
@@ -116,35 +115,6 @@ func TestBadCellsAndRegionsAreRefused(t *testing.T) {
 		_, err := r.PutTenant(t.Context(), "acme", request, asApplication)
 		wantProblem(t, err, http.StatusUnprocessableEntity, want)
 	}
-	r.wantPlacement("acme", "/")
-}
-
-func TestCellsAndRegionsAreRefusedWhileAMemberWouldIgnoreThem(t *testing.T) {
-	t.Parallel()
-	r, _, _ := pair(t)
-	r.withoutCells = []string{"old"}
-	const want = "0.8.0 or older: old"
-	for _, record := range []api.TenantRecord{{Cell: "c1"}, {Regions: []string{"eu"}}} {
-		record.Plan = "pro"
-		_, err := r.CreateTenant(t.Context(), "new", api.TenantSignUp{Plan: "pro", Cell: record.Cell, Regions: &record.Regions}, asApplication)
-		wantProblem(t, err, http.StatusConflict, want)
-		for _, record.Name = range []string{"acme", "new"} {
-			_, err = r.PutTenant(t.Context(), record.Name, api.TenantRequest{Plan: "pro", Cell: &record.Cell, Regions: &record.Regions}, asApplication)
-			wantProblem(t, err, http.StatusConflict, want)
-			_, err = r.ImportTenants(t.Context(), api.TenantBatch{Tenants: []api.TenantRecord{record}}, asApplication)
-			wantProblem(t, err, http.StatusConflict, want)
-		}
-	}
-	if got := r.IgnoringPlacements(); got != nil {
-		t.Errorf("the doctor gets %v although no tenant has regions", got)
-	}
-	r.withoutCells = nil
-	r.place("acme", api.TenantRequest{Regions: &[]string{"eu"}})
-	r.withoutCells = []string{"late"}
-	if got := r.IgnoringPlacements(); !slices.Equal(got, r.withoutCells) {
-		t.Errorf("the doctor gets %v, want the node that has joined later", got)
-	}
-	r.place("acme", api.TenantRequest{Regions: &[]string{}})
 	r.wantPlacement("acme", "/")
 }
 

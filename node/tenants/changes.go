@@ -31,7 +31,7 @@ func (s *Store) PutTenant(
 			if isNew && r.IfExists {
 				return err
 			}
-			if err := d.checkPlacement(orZero(r.Cell), orZero(r.Regions)); err != nil {
+			if err := checkPlacement(orZero(r.Cell), orZero(r.Regions)); err != nil {
 				return err
 			}
 			if isNew {
@@ -78,7 +78,6 @@ func (s *Store) SuspendTenant(ctx context.Context, name string, o api.TenantOpti
 	return s.changeTenant(ctx, change{
 		tenant:        name,
 		TenantOptions: o,
-		isRestriction: true,
 		fill: func(d *draft) error {
 			return d.setSuspension(name, &record{time: secondsOf(d.now)})
 		},
@@ -128,7 +127,7 @@ func (s *Store) RemoveTenant(ctx context.Context, name string, o api.TenantOptio
 		}
 		return nil
 	}
-	result, err := s.changeTenant(ctx, change{tenant: name, TenantOptions: o, isRestriction: true, fill: remove})
+	result, err := s.changeTenant(ctx, change{tenant: name, TenantOptions: o, fill: remove})
 	result.Tenant = removed
 	return result, err
 }

@@ -221,21 +221,6 @@ func TestOnlyOneOfSeveralTenantsGetsAKeyThatTheyAddAtOnce(t *testing.T) {
 	}
 }
 
-func TestAMeshWithAnOlderNodeAcceptsOnlyRestrictions(t *testing.T) {
-	t.Parallel()
-	r, _, _ := pair(t)
-	r.older = []string{"old-1"}
-	_, putErr := r.PutTenant(t.Context(), "acme", api.TenantRequest{Plan: "pro"}, asOperator)
-	_, resumeErr := r.ResumeTenant(t.Context(), "acme", asOperator)
-	_, importErr := r.ImportTenants(t.Context(), batchOf(0, 1, 1), asOperator)
-	for _, err := range []error{putErr, resumeErr, importErr, r.addKey("acme", "new")} {
-		wantProblem(t, err, http.StatusConflict, "0.6.0 or older: old-1")
-	}
-	r.changed(r.SuspendTenant(t.Context(), "acme", asOperator))
-	r.revoke("acme", "ci")
-	r.remove("acme")
-}
-
 func TestAFullMeshRefusesSignUpsAndStillRevokes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("fills the state to its bound")

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -21,10 +20,7 @@ type change struct {
 	tenant string // empty for an import
 	api.TenantOptions
 
-	// isRestriction means that the change only takes access away. Only such changes are accepted while the mesh has a
-	// node without stored tenants, which would reject the keys that other changes promise.
-	isRestriction bool
-	isExclusive   bool // see Store.commitMu
+	isExclusive bool // see Store.commitMu
 
 	// fill checks the change against the index, and adds its entries to the draft. Its errors are *api.Problem.
 	fill func(*draft) error
@@ -37,9 +33,6 @@ type draft struct {
 	now    time.Time
 	tables []*routetable.Table
 
-	withoutBillingDays []string // the members that ignore billing days
-	withoutCells       []string // the members that ignore cells and regions
-
 	placed placement.Counts // the tenants whose plan, cell or regions the draft sets
 
 	writes     map[string]*record // by entry; nil deletes the entry
@@ -51,20 +44,11 @@ type draft struct {
 
 // commit puts a change on disk and into use, and then waits for other nodes if its options ask for that.
 func (s *Store) commit(ctx context.Context, c change) (warnings []string, wait *api.TenantWait, err error) {
-	if older := s.cfg.OlderNodes(); len(older) > 0 && !c.isRestriction {
-		return nil, nil, api.NewProblem(http.StatusConflict,
-			"nothing was changed, because these nodes run meshgw 0.6.0 or older: %s. Upgrade or remove them first",
-			strings.Join(older, ", "))
-	}
 	if c.Wait == "all" {
 		s.handOvers.Add(1)
 		defer s.handOvers.Add(-1)
 	}
 	d := &draft{index: s.index, tables: s.cfg.Tables(), writes: map[string]*record{}, placed: placement.Counts{}}
-	d.withoutCells = s.withoutCells()
-	if s.cfg.WithoutBillingDays != nil {
-		d.withoutBillingDays = s.cfg.WithoutBillingDays()
-	}
 	if err := s.save(c, d); err != nil {
 		return nil, nil, err
 	}

@@ -27,7 +27,6 @@ func (s *Store) ImportTenants(
 	warnings, wait, err := s.commit(ctx, change{
 		TenantOptions: o,
 		isExclusive:   true,
-		isRestriction: len(batch.Tenants) == 0,
 		fill: func(d *draft) error {
 			im.draft = d
 			return im.addBatch(batch)
@@ -140,7 +139,7 @@ func (im *importer) addTenant(at place, t api.TenantRecord) error {
 	if err := checkSettings(t.Name, t.Plan, t.Priority); err != nil {
 		return err
 	}
-	if err := checkPlacementNames(t.Cell, t.Regions); err != nil {
+	if err := checkPlacement(t.Cell, t.Regions); err != nil {
 		return err
 	}
 	if im.names[t.Name] {
@@ -221,7 +220,7 @@ func (im *importer) putSettings(t api.TenantRecord) (ids []uint64, err error) {
 	case t.Plan == "":
 		return nil, invalid("plan", errNoPlan)
 	default:
-		if err := im.checkPlacement(t.Cell, t.Regions); err != nil {
+		if err := checkPlacement(t.Cell, t.Regions); err != nil {
 			return nil, err
 		}
 		ids = im.create(t.Name, record{

@@ -169,7 +169,7 @@ func (s *Store) RevokeTenantKey(
 		name, err = d.revokeKeys(tenant, selected)
 		return err
 	}
-	result, err := s.changeTenant(ctx, change{tenant: tenant, TenantOptions: o, isRestriction: true, fill: revoke})
+	result, err := s.changeTenant(ctx, change{tenant: tenant, TenantOptions: o, fill: revoke})
 	if err != nil {
 		return result, err
 	}

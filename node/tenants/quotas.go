@@ -2,9 +2,7 @@ package tenants
 
 import (
 	"cmp"
-	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -18,11 +16,6 @@ func (d *draft) setBillingDay(name string, ids []uint64, day *int) error {
 	}
 	if err := billing.CheckDay(*day); err != nil {
 		return invalid("billing_day", err)
-	}
-	if len(d.withoutBillingDays) > 0 {
-		return api.NewProblem(http.StatusConflict,
-			"billing_day: nothing was changed, because these nodes run meshgw 0.7.0 or older: %s. "+
-				"Upgrade or remove them first", strings.Join(d.withoutBillingDays, ", "))
 	}
 	d.set(kindBillingDay, name, ids, &record{billingDay: *day})
 	if a := d.find(name); a != nil {

@@ -28,10 +28,6 @@ type replica struct {
 	dir   *datadir.Dir
 	now   time.Time
 	table *routetable.Table
-	older []string
-
-	withoutBillingDays []string
-	withoutCells       []string
 
 	peers map[string]*replica // by the name of the node; nil if it is unreachable
 }
@@ -62,11 +58,8 @@ func (r *replica) open() {
 	r.t.Helper()
 	r.Store = tenants.New(tenants.Config{
 		Now: func() time.Time { return r.now }, Log: zerolog.Nop(),
-		Tables:             func() []*routetable.Table { return []*routetable.Table{r.table} },
-		OlderNodes:         func() []string { return r.older },
-		WithoutBillingDays: func() []string { return r.withoutBillingDays },
-		WithoutCells:       func() []string { return r.withoutCells },
-		HasCaughtUp:        func() bool { return true },
+		Tables:      func() []*routetable.Table { return []*routetable.Table{r.table} },
+		HasCaughtUp: func() bool { return true },
 		Mesh: confirm.Mesh{Node: "self", Region: "eu", Members: func() (all []confirm.Member) {
 			for name := range r.peers {
 				all = append(all, confirm.Member{Name: name, Region: name[:2]})

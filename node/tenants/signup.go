@@ -43,7 +43,7 @@ func (d *draft) createWithKey(r api.TenantSignUp, key storedKey) error {
 	if d.find(key.tenant) != nil {
 		return api.NewProblem(http.StatusConflict, "nothing was changed, because tenant %s already exists", key.tenant)
 	}
-	if err := d.checkPlacement(r.Cell, orZero(r.Regions)); err != nil {
+	if err := checkPlacement(r.Cell, orZero(r.Regions)); err != nil {
 		return err
 	}
 	ids, err := d.signUp(key.tenant, record{

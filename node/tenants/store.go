@@ -41,15 +41,6 @@ type Config struct {
 	// Tables returns the route table in service, followed by the table on trial if there is one.
 	Tables func() []*routetable.Table
 
-	// OlderNodes returns the names of the members that do not know stored tenants.
-	OlderNodes func() []string
-
-	// WithoutBillingDays returns the names of the members that ignore billing days. It may be nil.
-	WithoutBillingDays func() []string
-
-	// WithoutCells returns the names of the members that ignore the cells and regions of tenants. It may be nil.
-	WithoutCells func() []string
-
 	// HasCaughtUp reports whether this replica has been equal to that of a peer since the node started.
 	HasCaughtUp func() bool
 

@@ -73,8 +73,8 @@ func startMember(name, seed string, routes *replica.Store) (m *member, err error
 			Weight:     100,
 			StartedAt:  1,
 			Phase:      roster.Serving,
-			Reports:    roster.NewestReports,
-			Capability: roster.LimitPlans,
+			Reports:    roster.ReportsLevel,
+			Capability: roster.CurrentCapability,
 			Listeners:  "http",
 		},
 	}

@@ -23,59 +23,34 @@ type Report struct {
 	StartedAt   int64 // ms since 1970 on the node's own clock; for display only
 	Phase       Phase
 	Listen      Listen
-	Listeners   string // names of the listeners for clients, separated by commas; empty = not reported, by an older version
+	Listeners   string // names of the listeners for clients, separated by commas
 	Authority   string // URL of the ACME directory from which it orders certificates for the mesh; empty = it orders none
-	// Reports says in which ways the node can receive the reports of other nodes. See HeartbeatDatagrams.
-	Reports    int
-	Capability int // which messages about limits it knows: see LimitCalls
-	Load       Load
-	Routes     Routes
+	Reports     int    // always ReportsLevel
+	Capability  int    // the only test of the node's age; see CurrentCapability. Build is for display only.
+	Load        Load
+	Routes      Routes
 
 	PublicAddresses string // the IP addresses for DNS answers, separated by commas
 	DNSZone         string // the zone in the node's settings, or empty
 }
 
-// Values of Node.Reports. Every supported node knows all of them. Nodes must still report NewestReports, because
-// version 0.5.0 falls back to slower ways of reporting while a live node reports less.
+// ReportsLevel is the value of Report.Reports. Nodes of 0.9.0 expect it, and this release does not read it.
+const ReportsLevel = 3
+
+// Values of Report.Capability. A release that can do something on which other nodes rely takes the next number.
 const (
-	ReplicatedReports  = 0 // each node replicates all that it reports
-	HeartbeatDatagrams = 1 // heartbeats are datagrams between the nodes that check the same endpoints
-	// With Tallies, a Tally announces that a node serves another table.
-	Tallies       = 2
-	LoadSums      = 3 // in a large mesh, reporters of each region add up loads: see failover.LoadSum
-	NewestReports = LoadSums
+	Capability090  = 6
+	Capability0100 = 7
+
+	CurrentCapability = Capability0100
+	OldestCapability  = Capability090 // that of OldestRelease
 )
 
-// LimitCalls is the value of Report.Capability from which a node decides on single calls of Envoy's
-// rate limit service for other nodes. Nodes before version 0.4.0 report 0.
-const LimitCalls = 1
-
-// LimitInquiries is the value of Report.Capability from which a node answers the inquiries of a key's home, and
-// reserves standing shares of concurrency limits. Version 0.5.0 added it.
-const LimitInquiries = 2
-
-// LimitResets is the value of Report.Capability from which a node applies resets of a limit's keys. Version 0.6.0
-// added it.
-const LimitResets = 3
-
-// LimitPlans is the value of Report.Capability from which a node knows plans and monthly quotas, and replicates the
-// stored tenants. Version 0.7.0 added it.
-const LimitPlans = 4
-
-// LimitRegions is the value of Report.Capability from which a node counts limits by region, and relays the datagrams
-// of limits. Version 0.8.0 added it.
-const LimitRegions = 5
-
-// LimitLedger is the value of Report.Capability from which a node counts monthly quotas in the ledger, and knows extra
-// amounts, overage, and the cells and regions of tenants. Version 0.9.0 added it.
-const LimitLedger = 6
-
 // OldestRelease is the oldest release whose nodes are supported in a mesh with this release.
-const OldestRelease = "0.5.0"
+const OldestRelease = "0.9.0"
 
-// IsUnsupported reports whether the node runs a release before OldestRelease. It does not compare Build, because early
-// releases report a commit there. It returns false for an empty report.
-func (n *Report) IsUnsupported() bool { return n.ID != "" && n.Capability < LimitInquiries }
+// IsUnsupported reports whether the node runs a release before OldestRelease. It returns false for an empty report.
+func (n *Report) IsUnsupported() bool { return n.ID != "" && n.Capability < OldestCapability }
 
 // Listen is where a node can be reached, each as host:port.
 type Listen struct {

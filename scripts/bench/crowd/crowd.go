@@ -68,8 +68,8 @@ func newCrowd(o options) (*crowd, error) {
 			Build:      "v1.0.0",
 			StartedAt:  1,
 			Phase:      roster.Serving,
-			Reports:    roster.NewestReports,
-			Capability: roster.LimitPlans,
+			Reports:    roster.ReportsLevel,
+			Capability: roster.CurrentCapability,
 			Listen: roster.Listen{
 				HTTP:   at + ":8080",
 				Admin:  at + ":9901",
