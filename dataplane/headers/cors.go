@@ -23,9 +23,9 @@ func IsPreflight(method []byte, request []message.Field) []byte {
 	return asked
 }
 
-// AppendCORS appends the headers of the rule for the origin of the request; only Vary if it is not
+// appendCORSResponse appends the headers of the rule for the origin of the request; only Vary if it is not
 // allowed. fields are those of the response.
-func AppendCORS(fields []message.Field, c *routetable.CompiledCORS, request []message.Field) []message.Field {
+func appendCORSResponse(fields []message.Field, c *routetable.CompiledCORS, request []message.Field) []message.Field {
 	fields, allowed := appendOrigin(fields, c, request)
 	if !allowed {
 		return fields
@@ -78,10 +78,10 @@ func exposedFields(c *routetable.CompiledCORS, fields []message.Field) []byte {
 	return names
 }
 
-// AppendPreflight is AppendCORS for a preflight that asks about a method. With credentials "*" is
+// appendPreflight is appendCORSResponse for a preflight that asks about a method. With credentials "*" is
 // not a wildcard for browsers, and it never includes Authorization (Fetch, section 3.3.3), so the
 // requested names are listed.
-func AppendPreflight(
+func appendPreflight(
 	fields []message.Field,
 	c *routetable.CompiledCORS,
 	request []message.Field,

@@ -17,7 +17,7 @@ func corsOf(x *exchange.Exchange) *routetable.CompiledCORS {
 // appendCORS appends the CORS headers of the rule for the request.
 func appendCORS(x *exchange.Exchange, rule *routetable.CompiledCORS, fields []message.Field) []message.Field {
 	if x.Preflight {
-		return AppendPreflight(fields, rule, x.Fields, IsPreflight(x.Method, x.Fields))
+		return appendPreflight(fields, rule, x.Fields, IsPreflight(x.Method, x.Fields))
 	}
-	return AppendCORS(fields, rule, x.Fields)
+	return appendCORSResponse(fields, rule, x.Fields)
 }

@@ -4,29 +4,29 @@ import (
 	"fmt"
 )
 
-// RevocationList is a certificate revocation list that has not been parsed yet.
-type RevocationList struct {
+// revocationList is a certificate revocation list that has not been parsed yet.
+type revocationList struct {
 	DER   []byte
 	Place string // the path and, in a PEM file, the line; for error messages
 }
 
-// RevocationLists returns the revocation lists in the content of a PEM or DER file. A file without any is an error.
-func RevocationLists(path string, data []byte) ([]RevocationList, error) {
+// revocationLists returns the revocation lists in the content of a PEM or DER file. A file without any is an error.
+func revocationLists(path string, data []byte) ([]revocationList, error) {
 	if isBinary(data) { // DER, as CAs publish their lists
-		return []RevocationList{{data, path}}, nil
+		return []revocationList{{data, path}}, nil
 	}
 	blocks, err := blocksIn(data)
 	if err != nil {
 		return nil, withPath(path, err)
 	}
-	var all []RevocationList
+	var all []revocationList
 	for _, b := range blocks {
 		place := fmt.Sprintf("%s:%d", path, b.line)
 		if b.err != nil {
 			return nil, fmt.Errorf("%s: %w", place, b.err)
 		}
 		if b.kind == "X509 CRL" {
-			all = append(all, RevocationList{b.data, place})
+			all = append(all, revocationList{b.data, place})
 		}
 	}
 	if len(all) == 0 {

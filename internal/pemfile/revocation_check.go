@@ -30,7 +30,7 @@ type list struct {
 
 // ParseRevocations reads the content of a PEM or DER file. Errors begin with name.
 func ParseRevocations(name string, data []byte) (*Revocations, error) {
-	found, err := RevocationLists(name, data)
+	found, err := revocationLists(name, data)
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ const maxStep = 10 * time.Millisecond
 var current atomic.Pointer[yielder]
 
 type yielder struct {
-	polls   *PollWaiter
+	polls   *pollWaiter
 	started time.Time
 
 	// These times are measured from started.
@@ -37,7 +37,7 @@ func EnableYielding() (disable func()) {
 	if runtime.GOMAXPROCS(0) > 1 {
 		return func() {}
 	}
-	polls, err := NewPollWaiter()
+	polls, err := newPollWaiter()
 	if err != nil {
 		return func() {} // the node works without
 	}

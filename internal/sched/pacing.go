@@ -28,7 +28,7 @@ const (
 type Pacer struct {
 	size       int64 // requests per batch
 	inProgress *atomic.Int64
-	polls      *PollWaiter
+	polls      *pollWaiter
 	left       atomic.Int64 // requests that may begin without a poll; negative while some wait
 
 	mu   sync.Mutex // guards last and its size
@@ -45,7 +45,7 @@ type batch struct {
 // NewPacer returns a Pacer that reads the number of requests in progress from inProgress; nil if the system has no descriptors
 // for it.
 func NewPacer(inProgress *atomic.Int64) *Pacer {
-	polls, err := NewPollWaiter()
+	polls, err := newPollWaiter()
 	if err != nil {
 		return nil
 	}

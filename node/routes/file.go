@@ -126,7 +126,7 @@ func (f *routeFile) problems() (all []error) {
 	if mistakes, ok := errors.AsType[routetable.Problems](f.err); ok {
 		all = append(all, errors.New(printable.RedactProblems(mistakes.Brief())))
 	} else if f.err != nil {
-		all = append(all, PendingErrorf(PendingCode(f.err), "%s", printable.RedactProblems(f.err.Error())))
+		all = append(all, PendingErrorf(pendingCode(f.err), "%s", printable.RedactProblems(f.err.Error())))
 	}
 	var hidden []sourceObject
 	for _, o := range f.hidden {

@@ -20,8 +20,8 @@ func PendingErrorf(code, format string, args ...any) error {
 	return codedError{fmt.Errorf(format, args...), code}
 }
 
-// PendingCode returns the code of err, or an empty string if it has none.
-func PendingCode(err error) string {
+// pendingCode returns the code of err, or an empty string if it has none.
+func pendingCode(err error) string {
 	coded, _ := errors.AsType[codedError](err)
 	return coded.code
 }

@@ -147,7 +147,7 @@ func (r *Routes) Pending() []api.Pending {
 		}
 	}
 	for _, err := range r.file.problems() {
-		code := cmp.Or(PendingCode(err), api.PendingFileInvalid)
+		code := cmp.Or(pendingCode(err), api.PendingFileInvalid)
 		all = append(all, api.Pending{Kind: "file", Name: r.file.path, Reason: err.Error(), Code: code})
 	}
 	return all
