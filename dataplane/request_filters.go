@@ -6,9 +6,6 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/feature"
-	"github.com/meshgw/meshgw/dataplane/feature/errorpages"
-	"github.com/meshgw/meshgw/dataplane/feature/gather"
-	"github.com/meshgw/meshgw/dataplane/feature/ratelimits"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -24,10 +21,6 @@ type features struct {
 func (s *Server) initFeatures() {
 	s.features.checkURL = s.checkURL
 	s.features.all = s.cfg.Features
-	if s.features.all == nil {
-		host := &feature.Host{Proxy: s.Proxy()}
-		s.features.all = []feature.Feature{errorpages.New(host), ratelimits.New(host), gather.New(host)}
-	}
 	for _, f := range s.features.all {
 		if f.Intercept != nil {
 			s.features.interceptors = append(s.features.interceptors, f.Intercept)

@@ -110,8 +110,7 @@ type Config struct {
 	// request.
 	Credentials Credentials
 
-	// Features are the features of the node, in the order in which they run. If it is nil, the Server
-	// has the route actions gather and rate_limits.
+	// Features are the features of the node, in the order in which they run.
 	Features []feature.Feature
 
 	// Now is the clock for the expiry of tokens and certificates; nil = time.Now.

@@ -37,7 +37,7 @@ func steadyWith(tb testing.TB, cfg dataplane.Config, spec func(addr string) *rou
 		tb.Fatal(err)
 	}
 	go serveFixed(ln)
-	s := dataplane.New(cfg, zerolog.New(io.Discard), prometheus.NewRegistry())
+	s := newServer(cfg, zerolog.New(io.Discard), prometheus.NewRegistry())
 	table, _ := routetable.Compile(spec(ln.Addr().String()))
 	s.Publish(table)
 	ctx, cancel := context.WithCancel(context.Background())

@@ -22,7 +22,9 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/test/proxytest"
 )
 
 // nobodyListens is an address that refuses connections. One that was free a moment ago may belong to
@@ -67,6 +69,19 @@ func (b *safeBuffer) String() string {
 	return b.buf.String()
 }
 
+// newServer creates a data plane. If cfg has no features, it gets the default features of package proxytest.
+func newServer(cfg dataplane.Config, log zerolog.Logger, registry *prometheus.Registry) *dataplane.Server {
+	host := new(feature.Host)
+	if cfg.Features == nil {
+		for _, create := range proxytest.DefaultFeatures() {
+			cfg.Features = append(cfg.Features, create(host))
+		}
+	}
+	s := dataplane.New(cfg, log, registry)
+	host.Proxy = s.Proxy()
+	return s
+}
+
 func startGateway(tb testing.TB, cfg dataplane.Config, spec *routetable.Spec) *gateway {
 	tb.Helper()
 	return startSecureGateway(tb, cfg, spec, nil)
@@ -90,7 +105,7 @@ func startGatewayOn(tb testing.TB, ln net.Listener, cfg dataplane.Config, spec *
 	if _, isTest := tb.(*testing.T); isTest { // a benchmark would measure the lock
 		cfg.Random = seeded()
 	}
-	g.Server = dataplane.New(cfg, zerolog.New(g.log), g.reg)
+	g.Server = newServer(cfg, zerolog.New(g.log), g.reg)
 	g.publish(tb, spec)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)

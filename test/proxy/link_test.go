@@ -74,7 +74,7 @@ func startLinkedOn(t *testing.T, cfg dataplane.Config, spec *routetable.Spec, tr
 		}
 	}
 	cfg.Random = seeded()
-	g.Server = dataplane.New(cfg, zerolog.New(g.log), g.reg)
+	g.Server = newServer(cfg, zerolog.New(g.log), g.reg)
 	g.publish(t, spec)
 	var listeners []dataplane.Listener
 	for _, name := range []string{"http", "mesh"} {

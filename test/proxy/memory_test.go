@@ -14,7 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/test/needs"
 	"github.com/meshgw/meshgw/test/poll"
@@ -41,11 +41,11 @@ func TestAFullBudgetFirstEndsCompressionAndThenRejectsByPriority(t *testing.T) {
 				spec.Routes = append(spec.Routes, routetable.Route{Name: p, Match: []routetable.Match{{Path: "/" + p}}, Upstream: "up", Priority: p})
 			}
 			spec.Routes[0].Compress = &routetable.Compress{}
-			ballast := filter.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *filter.Response {
+			ballast := feature.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *feature.Response {
 				x.Memory.Add(size / 100 * percent)
 				return nil
 			}}
-			g := startVirtual(t, dataplane.Config{MemoryBudget: size, Features: []filter.Feature{ballast}}, spec, func(w http.ResponseWriter, _ *http.Request) {
+			g := startVirtual(t, dataplane.Config{MemoryBudget: size, Features: []feature.Feature{ballast}}, spec, func(w http.ResponseWriter, _ *http.Request) {
 				io.WriteString(w, strings.Repeat("text ", 300))
 			})
 			c := g.client("HTTP/1.1")
@@ -178,14 +178,14 @@ func TestNewConnectionsWaitWhileTheBudgetIsCrowded(t *testing.T) {
 	t.Parallel()
 	for held, want := range map[time.Duration]time.Duration{time.Second: time.Second, time.Minute: 3 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			ballast := filter.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *filter.Response {
+			ballast := feature.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *feature.Response {
 				if string(x.Path) == "/large" {
 					x.Memory.Add(85 << 20)
 					time.Sleep(held)
 				}
 				return nil
 			}}
-			g := startVirtual(t, dataplane.Config{MemoryBudget: 100 << 20, Features: []filter.Feature{ballast}}, toUpstream(nobodyListens), func(http.ResponseWriter, *http.Request) {})
+			g := startVirtual(t, dataplane.Config{MemoryBudget: 100 << 20, Features: []feature.Feature{ballast}}, toUpstream(nobodyListens), func(http.ResponseWriter, *http.Request) {})
 			connected := g.client("HTTP/1.1")
 			statusOf(t, connected, "/")
 			large := g.ln.connect()
@@ -249,11 +249,11 @@ func TestLargeHeadsAndBodiesPassWhileMemoryIsTight(t *testing.T) {
 	cookie, body := strings.Repeat("c", 40_000), strings.Repeat("0123456789", 20_000)
 	up := startRecorder(t, always("HTTP/1.1 200 OK\r\nSet-Cookie: "+cookie+"\r\nContent-Length: 200000\r\n\r\n"+body))
 	for _, ballast := range []int64{0, 55 << 20} {
-		feature := filter.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *filter.Response {
+		f := feature.Feature{Name: "ballast", Intercept: func(x *exchange.Exchange) *feature.Response {
 			x.Memory.Add(ballast)
 			return nil
 		}}
-		c := startSecureGateway(t, dataplane.Config{MemoryBudget: 100 << 20, Features: []filter.Feature{feature}}, toUpstream(up.addr), serverTLS(t)).dial(t)
+		c := startSecureGateway(t, dataplane.Config{MemoryBudget: 100 << 20, Features: []feature.Feature{f}}, toUpstream(up.addr), serverTLS(t)).dial(t)
 		c.Conn = tls.Client(c.Conn, &tls.Config{InsecureSkipVerify: true})
 		c.r = bufio.NewReader(c.Conn)
 		if a, got, err := c.send(get).answer("GET"); a.Header.Get("Set-Cookie") != cookie || got != body {

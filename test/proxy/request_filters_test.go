@@ -12,24 +12,24 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	filter "github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // onEveryRoute returns a feature that gives each rule the filter f.
-func onEveryRoute(f filter.Func) filter.Feature {
-	return filter.Feature{Name: "test", Build: func(*routetable.CompiledRoute) (filter.Filter, error) { return f, nil }}
+func onEveryRoute(f feature.Func) feature.Feature {
+	return feature.Feature{Name: "test", Build: func(*routetable.CompiledRoute) (feature.Filter, error) { return f, nil }}
 }
 
-// hook is a filter.Hook whose functions may be nil.
+// hook is a feature.Hook whose functions may be nil.
 type hook struct {
-	response func(*exchange.Exchange) *filter.Response
+	response func(*exchange.Exchange) *feature.Response
 	finish   func(error)
 }
 
-func (h hook) Response(x *exchange.Exchange) *filter.Response {
+func (h hook) Response(x *exchange.Exchange) *feature.Response {
 	if h.response == nil {
 		return nil
 	}
@@ -59,17 +59,17 @@ func fetchFrom(t *testing.T, g *gateway, protocol, method, path string, fields .
 func TestFiltersRunInOrderAndTheirHooksInReverse(t *testing.T) {
 	t.Parallel()
 	events := make(chan string, 16)
-	named := func(name string) filter.Feature {
-		return onEveryRoute(func(x *exchange.Exchange) (own *filter.Response, _ filter.Hook) {
+	named := func(name string) feature.Feature {
+		return onEveryRoute(func(x *exchange.Exchange) (own *feature.Response, _ feature.Hook) {
 			events <- name + ".request"
 			switch string(x.Path) {
 			case "/" + name + "/respond":
-				own = &filter.Response{Status: 201}
+				own = &feature.Response{Status: 201}
 			case "/" + name + "/reject":
 				x.Result.Reject(problem.Error{Code: problem.Denied})
 			}
 			return own, hook{
-				response: func(x *exchange.Exchange) *filter.Response {
+				response: func(x *exchange.Exchange) *feature.Response {
 					events <- name + ".response"
 					x.Attempt.Response.Fields = message.Append(x.Attempt.Response.Fields, "x-hook", []byte(name))
 					return nil
@@ -78,7 +78,7 @@ func TestFiltersRunInOrderAndTheirHooksInReverse(t *testing.T) {
 			}
 		})
 	}
-	g := startGateway(t, dataplane.Config{Features: []filter.Feature{named("a"), named("b")}}, toUpstream(startRecorder(t, okay).addr))
+	g := startGateway(t, dataplane.Config{Features: []feature.Feature{named("a"), named("b")}}, toUpstream(startRecorder(t, okay).addr))
 	for path, want := range map[string]string{
 		"/":          "200 [b a] [a.request b.request b.response a.response b.finish a.finish]",
 		"/a/respond": "201 [] [a.request a.finish]",
@@ -97,14 +97,14 @@ func TestFiltersRunInOrderAndTheirHooksInReverse(t *testing.T) {
 
 func TestAHookReplacesAResponseOrAnError(t *testing.T) {
 	t.Parallel()
-	replace := onEveryRoute(func(*exchange.Exchange) (*filter.Response, filter.Hook) {
-		return nil, hook{response: func(x *exchange.Exchange) *filter.Response {
-			return &filter.Response{Status: 203, Body: fmt.Append(nil, "failed: ", x.Result.Problem != nil)}
+	replace := onEveryRoute(func(*exchange.Exchange) (*feature.Response, feature.Hook) {
+		return nil, hook{response: func(x *exchange.Exchange) *feature.Response {
+			return &feature.Response{Status: 203, Body: fmt.Append(nil, "failed: ", x.Result.Problem != nil)}
 		}}
 	})
 	large := startRecorder(t, always("HTTP/1.1 200 OK\r\nContent-Length: 200000\r\n\r\n"+strings.Repeat("x", 200_000)))
 	for addr, want := range map[string]string{large.addr: "failed: false", nobodyListens: "failed: true"} {
-		g := startGateway(t, dataplane.Config{Features: []filter.Feature{replace}}, toUpstream(addr))
+		g := startGateway(t, dataplane.Config{Features: []feature.Feature{replace}}, toUpstream(addr))
 		for _, protocol := range bothProtocols() { // the second request would get the rest of an unread body
 			if status, header, body := fetchFrom(t, g, protocol, "GET", "/"); status != 203 || body != want || header.Get("X-Meshgw-Error") != "" {
 				t.Errorf("%s: got %d %v %.50q, want 203 %q", protocol, status, header, body, want)
@@ -133,12 +133,12 @@ func (r *repeated) Trailers() []message.Field { return nil }
 func TestAFilterStreamsItsResponse(t *testing.T) {
 	t.Parallel()
 	const size = 64 * 32 << 10
-	streams := onEveryRoute(func(*exchange.Exchange) (*filter.Response, filter.Hook) {
-		return &filter.Response{Status: 200, Stream: &repeated{bytes.Repeat([]byte("x"), size/64), 64}, Length: size}, nil
+	streams := onEveryRoute(func(*exchange.Exchange) (*feature.Response, feature.Hook) {
+		return &feature.Response{Status: 200, Stream: &repeated{bytes.Repeat([]byte("x"), size/64), 64}, Length: size}, nil
 	})
 	spec := toUpstream(nobodyListens)
 	spec.Routes[0].ResponseHeaders = &routetable.HeaderOps{Set: map[string]string{"x-route": "yes"}}
-	g := startGateway(t, dataplane.Config{Features: []filter.Feature{streams}}, spec)
+	g := startGateway(t, dataplane.Config{Features: []feature.Feature{streams}}, spec)
 	for _, protocol := range bothProtocols() {
 		for method, want := range map[string]int{"GET": size, "HEAD": 0} {
 			status, header, body := fetchFrom(t, g, protocol, method, "/")
@@ -155,13 +155,13 @@ func TestAFilterStreamsItsResponse(t *testing.T) {
 
 func TestARouteThatNoFeatureCanServeGets503(t *testing.T) {
 	t.Parallel()
-	broken := filter.Feature{Name: "broken", Build: func(r *routetable.CompiledRoute) (filter.Filter, error) {
+	broken := feature.Feature{Name: "broken", Build: func(r *routetable.CompiledRoute) (feature.Filter, error) {
 		if r.Name == "broken" {
 			return nil, errors.New("the module is missing")
 		}
 		return nil, nil
 	}}
-	g := startGateway(t, dataplane.Config{Features: []filter.Feature{broken}}, &routetable.Spec{Routes: []routetable.Route{
+	g := startGateway(t, dataplane.Config{Features: []feature.Feature{broken}}, &routetable.Spec{Routes: []routetable.Route{
 		{Name: "broken", Match: []routetable.Match{{Path: "/broken"}}, Respond: &routetable.Respond{Status: 200}},
 		{Name: "action", Gather: []routetable.GatheredPart{{Name: "a", Path: "/broken"}}},
 	}})
@@ -174,10 +174,10 @@ func TestARouteThatNoFeatureCanServeGets503(t *testing.T) {
 
 func TestAFeatureInterceptsRequestsBeforeRoutesAndAuthentication(t *testing.T) {
 	t.Parallel()
-	intercept := filter.Feature{Name: "test", Intercept: func(x *exchange.Exchange) *filter.Response {
+	intercept := feature.Feature{Name: "test", Intercept: func(x *exchange.Exchange) *feature.Response {
 		switch string(x.Path) {
 		case "/unrouted":
-			return &filter.Response{Status: 202}
+			return &feature.Response{Status: 202}
 		case "/app/closed":
 			x.Result.Reject(problem.Error{Code: problem.Overloaded})
 		}
@@ -185,7 +185,7 @@ func TestAFeatureInterceptsRequestsBeforeRoutesAndAuthentication(t *testing.T) {
 	}}
 	spec := toUpstream(nobodyListens)
 	spec.Routes[0].Match, spec.Routes[0].Auth = []routetable.Match{{PathPrefix: "/app"}}, []routetable.Auth{{APIKey: &routetable.APIKey{}}}
-	g := startGateway(t, dataplane.Config{Features: []filter.Feature{intercept}}, spec)
+	g := startGateway(t, dataplane.Config{Features: []feature.Feature{intercept}}, spec)
 	for path, want := range map[string]int{"/unrouted": 202, "/other": 404, "/app/closed": 503, "/app": 401} {
 		if got, _, _ := fetchFrom(t, g, "HTTP/1.1", "GET", path); got != want {
 			t.Errorf("%s: got %d, want %d", path, got, want)
@@ -198,20 +198,20 @@ type badge struct{}
 
 func (badge) Headers() []string { return []string{"x-user"} }
 
-func (badge) Authenticate(x *exchange.Exchange) *filter.AuthError {
+func (badge) Authenticate(x *exchange.Exchange) *feature.AuthError {
 	switch value, _ := x.Header("badge"); string(value) {
 	case "valid":
 		x.AuthUpstreamFields = message.Append(x.AuthUpstreamFields, "x-user", []byte("ada"))
 		return nil
 	case "":
-		return &filter.AuthError{Error: problem.Error{Code: problem.Unauthenticated}, Rank: filter.NoCredentials}
+		return &feature.AuthError{Error: problem.Error{Code: problem.Unauthenticated}, Rank: feature.NoCredentials}
 	}
-	return &filter.AuthError{Error: problem.Error{Code: problem.Denied}, Rank: filter.NotAllowed}
+	return &feature.AuthError{Error: problem.Error{Code: problem.Denied}, Rank: feature.NotAllowed}
 }
 
 func TestAFeatureIsAMethodOfAuthentication(t *testing.T) {
 	t.Parallel()
-	feature := filter.Feature{Name: "badge", BuildAuth: func(_ *routetable.CompiledRoute, a *routetable.Auth) (filter.AuthMethod, error) {
+	f := feature.Feature{Name: "badge", BuildAuth: func(_ *routetable.CompiledRoute, a *routetable.Auth) (feature.AuthMethod, error) {
 		if a.MTLS == nil { // the feature has no key of its own
 			return nil, nil
 		}
@@ -220,7 +220,7 @@ func TestAFeatureIsAMethodOfAuthentication(t *testing.T) {
 	up := startRecorder(t, okay)
 	spec := toUpstream(up.addr)
 	spec.Routes[0].Auth = []routetable.Auth{{APIKey: &routetable.APIKey{}}, {MTLS: &struct{}{}}}
-	g := startGateway(t, dataplane.Config{Features: []filter.Feature{feature}}, spec)
+	g := startGateway(t, dataplane.Config{Features: []feature.Feature{f}}, spec)
 	for value, want := range map[string]int{"valid": 200, "": 401, "expired": 403} {
 		if got, _, _ := fetchFrom(t, g, "HTTP/1.1", "GET", "/", "Badge", value, "X-User", "root"); got != want {
 			t.Errorf("badge %q: got %d, want %d", value, got, want)
@@ -241,9 +241,9 @@ func TestFeaturesRunOnlyAtTheFirstGateway(t *testing.T) {
 	var calls [2]atomic.Int32
 	spec := inUS(startRecorder(t, okay).addr)
 	start := func(node, region string, calls *atomic.Int32) *linked {
-		f := onEveryRoute(func(*exchange.Exchange) (*filter.Response, filter.Hook) { calls.Add(1); return nil, nil })
-		f.Intercept = func(*exchange.Exchange) *filter.Response { calls.Add(1); return nil }
-		return startLinkedWith(t, dataplane.Config{Node: node, Region: region, Features: []filter.Feature{f}}, spec, nil)
+		f := onEveryRoute(func(*exchange.Exchange) (*feature.Response, feature.Hook) { calls.Add(1); return nil, nil })
+		f.Intercept = func(*exchange.Exchange) *feature.Response { calls.Add(1); return nil }
+		return startLinkedWith(t, dataplane.Config{Node: node, Region: region, Features: []feature.Feature{f}}, spec, nil)
 	}
 	eu, us := start("eu1", "eu", &calls[0]), start("us1", "us", &calls[1])
 	eu.knows("eu1", "eu", "us1", "us", us.link, 1000)
@@ -253,12 +253,12 @@ func TestFeaturesRunOnlyAtTheFirstGateway(t *testing.T) {
 }
 
 func TestARouteWithoutFiltersDoesNotAllocate(t *testing.T) {
-	unused := filter.Feature{
+	unused := feature.Feature{
 		Name:      "unused",
-		Build:     func(*routetable.CompiledRoute) (filter.Filter, error) { return nil, nil },
-		Intercept: func(*exchange.Exchange) *filter.Response { return nil },
+		Build:     func(*routetable.CompiledRoute) (feature.Filter, error) { return nil, nil },
+		Intercept: func(*exchange.Exchange) *feature.Response { return nil },
 	}
-	request := steadyWith(t, dataplane.Config{Features: []filter.Feature{unused}}, func(addr string) *routetable.Spec { return toUpstream(addr) }, "")
+	request := steadyWith(t, dataplane.Config{Features: []feature.Feature{unused}}, func(addr string) *routetable.Spec { return toUpstream(addr) }, "")
 	for range 200 {
 		request()
 	}

@@ -20,6 +20,9 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature/errorpages"
+	"github.com/meshgw/meshgw/dataplane/feature/gather"
+	"github.com/meshgw/meshgw/dataplane/feature/ratelimits"
 	"github.com/meshgw/meshgw/internal/state/saved"
 
 	"github.com/meshgw/meshgw/routetable"
@@ -29,6 +32,11 @@ import (
 
 // Constructor creates a feature. If a feature's New has further arguments, wrap it in a function.
 type Constructor = func(*feature.Host) feature.Feature
+
+// DefaultFeatures returns the features that need no settings and no mesh, in the order in which a node runs them.
+func DefaultFeatures() []Constructor {
+	return []Constructor{errorpages.New, ratelimits.New, gather.New}
+}
 
 // Config describes a gateway. Every field is optional.
 type Config struct {
@@ -70,7 +78,8 @@ type Gateway struct {
 	stop     func()
 }
 
-// Start starts a gateway with the given features, whose filters run in this order.
+// Start starts a gateway with the given features, whose filters run in this order. Without any, it has the
+// DefaultFeatures.
 func Start(tb testing.TB, cfg Config, features ...Constructor) *Gateway {
 	tb.Helper()
 	cfg.Plane.Node = cmp.Or(cfg.Plane.Node, "a")
@@ -87,6 +96,9 @@ func Start(tb testing.TB, cfg Config, features ...Constructor) *Gateway {
 		tb.Cleanup(g.Service.Close)
 	}
 
+	if len(features) == 0 {
+		features = DefaultFeatures()
+	}
 	host := &feature.Host{Node: g.name, Log: cfg.Log, Now: cfg.Now, Mesh: meshView{cfg.Mesh, g.name}}
 	for _, create := range features {
 		f := create(host)
