@@ -22,7 +22,7 @@ func TestHowLongAFailedNodeStaysAGateway(t *testing.T) {
 		failed := member("a", api.MemberFailed)
 		failed.Addr = "10.0.0.1:7946"
 		failed.Failed = time.Now()
-		report := roster.Report{Region: tt.region, Listen: roster.Listen{Mesh: "10.0.0.1:7443"}}
+		report := roster.Report{Capability: roster.OldestCapability, Region: tt.region, Listen: roster.Listen{Mesh: "10.0.0.1:7443"}}
 		x := healthExchange{
 			health:  health.New("id-b", 1, "eu"),
 			members: testMembers(t, map[string]roster.Report{"a": report}, failed, member("b", api.MemberAlive)),

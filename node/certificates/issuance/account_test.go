@@ -54,7 +54,7 @@ func TestAnAccountWithoutADateStaysReplaced(t *testing.T) {
 	}
 }
 
-func TestCreateAccountKeepsAnExistingAccount(t *testing.T) {
+func TestSetAccountKeepsAnExistingAccount(t *testing.T) {
 	t.Parallel()
 	s := newStore()
 	s.SetAccount(noon, "first")
