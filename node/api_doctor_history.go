@@ -9,7 +9,6 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/state/datadir"
-	"github.com/meshgw/meshgw/internal/text/printable"
 	"github.com/meshgw/meshgw/node/doctor"
 )
 
@@ -30,11 +29,6 @@ type findingHistory struct {
 // run diagnoses this node until ctx ends, and keeps what it finds over restarts.
 func (h *findingHistory) run(ctx context.Context, dir *datadir.Dir, diagnose func() api.Diagnosis) {
 	h.saved, _ = datadir.ReadJSON[[]doctor.Past](dir, findingsFile) // without it, the history starts empty
-	for i := range h.saved {
-		h.saved[i].What = printable.RedactProblems(
-			h.saved[i].What,
-		) // version 0.3.0 saved the faulty lines of route files
-	}
 	h.past.Store(&h.saved)
 	loop.Every(ctx, doctor.LookEvery, func(time.Time) { h.add(dir, diagnose()) })
 	last := diagnose()

@@ -62,6 +62,7 @@ func (l *localNode) open() (err error) {
 	err = migrate.Run(migrate.Env{
 		Dir:         datadir.Deferring{Dir: l.Dir},
 		KeyringFile: l.Config.Gossip.KeyringFile,
+		Settings:    &l.Config,
 		Now:         l.Now,
 		Log:         l.Log,
 	})

@@ -6,7 +6,6 @@ package oldernodes
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -88,15 +87,6 @@ func BlamedChange(f api.Finding) string {
 
 // BlamesFirstVersion reports whether an older node blames the first version of the route table, which cannot be undone.
 func BlamesFirstVersion(undo string) bool { return undo == "meshgw routes history" }
-
-// RememberedErrors splits a finding about failed requests, as an older node remembers it.
-func RememberedErrors(what string) (subject, upstream string, requests float64) {
-	subject, _, _ = strings.Cut(what, ": ")
-	_, upstream, _ = strings.Cut(subject, ", upstream ")
-	count, _, _ := strings.Cut(subject, " ")
-	requests, _ = strconv.ParseFloat(count, 64) // zero if the text is malformed
-	return subject, upstream, requests
-}
 
 // RelayedFailureCode returns the api.Unanswered.Code for the error of a call that a node of 0.8.0 or earlier has relayed.
 func RelayedFailureCode(failure string) string {

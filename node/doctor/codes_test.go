@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/doctor"
@@ -125,16 +124,5 @@ func TestTheAdviceFollowsTheCodeAndNotTheReason(t *testing.T) {
 		if found := doctor.Diagnose(r).Checks[0].Findings; len(found) != 1 || found[0].Next != want {
 			t.Errorf("%s: got %+v, want the advice %q", code, found, want)
 		}
-	}
-}
-
-func TestErrorsThatAnOlderNodeRemembersMergeWithNewErrors(t *testing.T) {
-	const what = "90 requests failed with 500 on route shop, upstream shop: 100 % of the requests"
-	older := []doctor.Past{{Check: api.CheckErrors, What: what, Since: now.Add(-time.Hour), Last: now.Add(-time.Hour), Times: 1}}
-	r := well()
-	r.Answers[0].Errors = []doctor.Failure{{Route: "shop", Upstream: "shop", Error: "500", Count: 20, Last: now, RequestID: "1"}}
-	past := doctor.Remember(older, doctor.Diagnose(r))
-	if len(past) != 1 || past[0].Times != 2 || past[0].What != what {
-		t.Errorf("got %+v, want the larger outage, twice", past)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/oldernodes"
 )
 
 // Past is a finding that a node remembers, by its clock.
@@ -44,9 +43,6 @@ const (
 // what is too old, was too short, or is too much.
 func Remember(past []Past, d api.Diagnosis) []Past {
 	past = slices.Clone(past)
-	for i, p := range past {
-		past[i] = p.withFacts()
-	}
 	for _, c := range d.Checks {
 		found := c.Findings
 		if c.Name == api.CheckErrors {
@@ -106,14 +102,6 @@ func (p Past) cause() string { return cause(p.Check, cmp.Or(p.Subject, p.What)) 
 // causeOfFinding is the cause that a finding has once it is remembered.
 func causeOfFinding(check string, f api.Finding) string {
 	return cause(check, cmp.Or(f.Subject, f.Summary, f.What))
-}
-
-// withFacts completes a finding that an older release has remembered.
-func (p Past) withFacts() Past {
-	if p.Check == api.CheckErrors && p.Subject == "" {
-		p.Subject, p.Upstream, p.Amount = oldernodes.RememberedErrors(p.What)
-	}
-	return p
 }
 
 // cause identifies a finding over time, by its subject without the numbers in it.
@@ -197,7 +185,6 @@ func (r Survey) past(check string) (all []Past) {
 			if p.Check != check {
 				continue
 			}
-			p = p.withFacts()
 			ahead := a.Clock.Sub(r.Now)
 			p.Since = p.Since.Add(-ahead)
 			p.Last = p.Last.Add(-ahead)

@@ -127,8 +127,8 @@ func verify(certificate []byte, roots []*x509.Certificate, name string, now time
 	return err
 }
 
-// Prepare makes the data directory ready for a start. It repairs the node's certificate, and records the
-// membership of a node that release 0.4.0 has set up. The caller holds the directory's lock.
+// Prepare makes the data directory ready for a start. It repairs the node's certificate.
+// The caller holds the directory's lock.
 func (n *Node) Prepare(write func(name string, data []byte) error) error {
 	if n.identity == nil {
 		return nil
@@ -147,26 +147,5 @@ func (n *Node) Prepare(write func(name string, data []byte) error) error {
 	if len(files) > 0 {
 		n.log.Warn().Msg("the mesh certificate was not valid at this time, so the node has issued a new certificate")
 	}
-	if _, err := os.Stat(filepath.Join(n.cfg.DataDir, membership.File)); errors.Is(err, os.ErrNotExist) {
-		if err := write(membership.File, recordOf(n.cfg).Encode()); err != nil {
-			n.log.Warn().Err(err).Msg("could not record the membership, so the node still depends on its settings file")
-		}
-	}
 	return nil
-}
-
-func recordOf(cfg *settings.Config) *membership.Record {
-	return &membership.Record{
-		Seeds: cfg.Gossip.Join,
-		Settings: map[string]string{
-			"node":               cfg.Node.Name,
-			"region":             cfg.Node.Region,
-			"zone":               cfg.Node.Zone,
-			"advertise":          cfg.Gossip.Advertise,
-			"bind":               cfg.Gossip.Bind,
-			"mesh":               cfg.Listen.Mesh,
-			"profile":            cfg.Gossip.Profile,
-			"mesh-cert-lifetime": cfg.MeshTLS.Lifetime.String(),
-		},
-	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 // A step converts one kind of old data. It must write nothing if it finds none, also in an empty directory and after a
@@ -26,7 +27,11 @@ type step struct {
 }
 
 // steps is the list of migrations, in order. Numbers are saved in data directories and backups, so only append to it.
-var steps = []step{}
+var steps = []step{
+	{1, "0.3.0", "the source lines in findings.json", redactFindings},
+	{2, "0.4.0", "the membership", recordMembership},
+	{3, "0.8.0", "the failed requests in findings.json", addFactsToFindings},
+}
 
 // Dir is the data directory as the steps see it. A node passes a datadir.Deferring, so that it starts on a full disk.
 type Dir interface {
@@ -37,7 +42,8 @@ type Dir interface {
 // Env is what the steps work with.
 type Env struct {
 	Dir         Dir
-	KeyringFile string // the node's gossip keys, for encrypted files; empty if it has none
+	KeyringFile string           // the node's gossip keys, for encrypted files; empty if it has none
+	Settings    *settings.Config // nil while a backup is restored
 	Now         func() time.Time
 	Log         zerolog.Logger
 }
