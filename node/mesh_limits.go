@@ -20,9 +20,8 @@ import (
 type limitMesh struct {
 	gossipPort
 
-	reach   *reach.Monitor
-	absent  *members.AbsentPeers
-	hasData func() bool // the node has started, and has the data of its mesh
+	reach  *reach.Monitor
+	absent *members.AbsentPeers
 }
 
 // Members returns the nodes that can be homes of keys, and those that could.
@@ -127,6 +126,7 @@ func (g limitMesh) Peers() (peers []books.Peer) {
 		if info.Report.ID != "" {
 			peer.ID = limits.NodeID(info.Report.ID)
 			peer.IsOlder = info.Report.IsUnsupported()
+			peer.MayOpen = info.Report.Capability == roster.Capability090
 		}
 		peers = append(peers, peer)
 	}
@@ -137,6 +137,3 @@ func (g limitMesh) Peers() (peers []books.Peer) {
 func (g limitMesh) Call(ctx context.Context, node, service string, request []byte) ([]byte, error) {
 	return g.mesh.Call(ctx, node, service, request)
 }
-
-// KnowsAllNodes reports whether this node has the data of its mesh, and has heard of all its former peers.
-func (g limitMesh) KnowsAllNodes() bool { return g.hasData() && len(g.members.UnheardPeers()) == 0 }

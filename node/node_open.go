@@ -212,7 +212,6 @@ func (n *Node) createParts() (err error) {
 		gossipPort: gossipPort{self, n.mesh, n.members},
 		reach:      n.reach,
 		absent:     members.NewAbsentPeers(self.Config.Gossip),
-		hasData:    func() bool { return n.startup.IsDone() && !n.record.IsIncomplete() },
 	}
 	n.limiter = limits.Config{
 		ReclaimAfter: self.Config.Gossip.ReclaimLimitsAfter,

@@ -273,9 +273,8 @@ func writeLedger(t *rapid.T, node testNode, state saved.RowState) {
 	case 2:
 		l.Stop(now)
 	case 3:
-		l.RequireOpening()
 		entries[0].Amount = 5000
-		l.Open(map[billing.Month][]ledger.Entry{month: entries}, l.Batched())
+		l.Open(map[billing.Month][]ledger.Entry{month: entries})
 	case 4:
 		change, err := l.ExtraChange(now, month, entries[0].Key, int64(anyValue.Draw(t, "extra")))
 		mustSucceed(t, errors.Join(err, l.Merge(now, change)))

@@ -190,7 +190,7 @@ func (c *cluster) pushDueRecords(p *process) {
 
 // syncRecords saves all records, and sends them to the other nodes.
 func (c *cluster) syncRecords(p *process) {
-	p.engine.NewRecords(c.now, c.wallTime(), nil)
+	p.engine.NewRecords(c.now, c.wallTime(), 0, 1, nil)
 	p.disk = p.engine.Records([]quota.Record{})
 	c.sendRecords(p, p.disk)
 }
@@ -292,7 +292,7 @@ func (c *cluster) startAlone(i int) *process {
 	}
 	p.engine.UseLedger(p.ledger)
 	p.engine.Configure(c.now, c.limits)
-	p.engine.NewRecords(c.now, c.wallTime(), nil)
+	p.engine.NewRecords(c.now, c.wallTime(), 0, 1, nil)
 	for _, r := range p.disk {
 		p.engine.MergeRecord(c.now, c.wallTime(), r)
 	}

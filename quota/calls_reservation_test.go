@@ -50,7 +50,7 @@ func TestARefundSurvivesARestart(t *testing.T) {
 	after := lonely(l, 1, 2)
 	for _, step := range []quota.Cost{{Amount: 900, Charge: quota.ChargeReservation}, {Amount: -800, Charge: quota.ChargeCallAlways}} {
 		before.Take(0, []quota.Cost{{Limit: l, Key: a.Key, Amount: step.Amount, Charge: step.Charge}})
-		for _, r := range before.NewRecords(0, wall, nil) {
+		for _, r := range before.NewRecords(0, wall, 0, 1, nil) {
 			after.MergeRecord(0, wall, r)
 		}
 	}
@@ -143,7 +143,7 @@ func TestAnOverdraftSurvivesARestart(t *testing.T) {
 	after := lonely(l, 1, 2)
 	for _, cost := range []int64{1100, 400} {
 		before.Take(0, []quota.Cost{{Limit: l, Key: a.Key, Amount: cost, Charge: quota.ChargeCallAlways}})
-		for _, r := range before.NewRecords(0, wall, nil) {
+		for _, r := range before.NewRecords(0, wall, 0, 1, nil) {
 			after.MergeRecord(0, wall, r)
 		}
 	}

@@ -16,7 +16,6 @@ func (e *Engine) Poll(now time.Duration, out *Output) (next time.Duration) {
 	now -= e.epoch
 	e.nextPoll.Store(math.MaxInt64)
 	out.reset()
-	e.homes.prepareForRecords(now)
 	if e.peers.NeedsRefresh(now) {
 		e.refreshMembership(now)
 	}
@@ -163,7 +162,7 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 		en.mu.Unlock()
 		return
 	}
-	if until := en.formerHomeAnswersBy(to, members, e.homes.isBilled(en.limit)); now < until && !e.leaving {
+	if until := en.formerHomeAnswersBy(to, members); now < until && !e.leaving {
 		e.schedule(en, until)
 		en.mu.Unlock()
 		return

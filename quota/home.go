@@ -26,14 +26,11 @@ type homes struct {
 	dueRecords    map[Key]struct{}
 	resets        map[Key]Record
 	wallClock     wallClock
-	compactedAt   time.Duration         // see compactRecords
 	ledger        Ledger                // set before the engine is used, so requests read it without the lock
 	chargedAt     map[Key]time.Duration // when each monthly pool was created or last charged
 	audit         *audit
 	unknownLimits uint64 // reports on limits that are not configured here
 	hadLocalMonth bool   // a monthly quota was Local, so its usage is kept even if the limit has been removed
-
-	hasFollowedLedger bool // see prepareForRecords
 
 	received recentHandovers
 	// handoverSeq is the sequence number of the last handover that was sent for a rate limit.
@@ -108,8 +105,6 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 		l = hs.limitOf(key, l)
 		hs.reviewMonthlyPool(now, key, l, mesh)
 		mesh.counted = hs.counted(key, l)
-		mesh.followsLedger = mesh.counted > 0 && !hs.ledger.NeedsRecords()
-		hs.hasFollowedLedger = hs.hasFollowedLedger || mesh.followsLedger
 	}
 	pool := hs.byKey[key]
 	if pool == nil {
@@ -233,7 +228,6 @@ type meshState struct {
 	peers           *peers.Set
 	audit           *audit
 	counted         float64 // the ledger's count of a monthly key; poolOf sets it
-	followsLedger   bool    // the ledger has the key, and the requests of all nodes
 	live            []*peers.Peer
 	draining        []*peers.Peer
 	reachable       int  // see peers.View.Reachable

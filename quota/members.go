@@ -43,7 +43,6 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
 	now -= e.epoch
-	e.homes.prepareForRecords(now)
 	e.spansRegions = namesSeveralRegions(members)
 	changes := e.peers.Update(now, all)
 	e.tellOfOwnCrashes(now, &changes)

@@ -15,21 +15,16 @@ type Ledger interface {
 	// LimitOf returns l, or a copy with a larger Burst if the key has an extra amount. It returns the same copy while
 	// that amount stays the same.
 	LimitOf(k Key, l *Limit) *Limit
-
-	// NeedsRecords reports whether the ledger lacks the requests of some nodes. The homes of monthly quotas then write
-	// lasting records. Otherwise they write only hints, which the caller sends to all nodes and does not store.
-	NeedsRecords() bool
 }
 
 // UseLedger makes monthly quotas follow a ledger. It must be called before any other method.
 func (e *Engine) UseLedger(l Ledger) { e.homes.ledger = l }
 
-// noLedger is the Ledger of an engine that has only records.
+// noLedger is the Ledger of an engine until UseLedger is called. Monthly counts then last only as long as their pools.
 type noLedger struct{}
 
 func (noLedger) Used(Key) (int64, bool)         { return 0, false }
 func (noLedger) LimitOf(_ Key, l *Limit) *Limit { return l }
-func (noLedger) NeedsRecords() bool             { return true }
 
 // restartPoolAfter is how long after its last charge a monthly pool starts again from the ledger. That returns the
 // tokens whose refunds were lost.
@@ -37,7 +32,7 @@ const restartPoolAfter = 10 * time.Minute
 
 // A hint is a monthly record that lasts only for hintLifetime. A home writes it when its pool is a tenth of the quota
 // ahead of the ledger, which lags and lacks the open requests. The next home would otherwise give that part out again.
-// The time covers the detection of a failure.
+// The time covers the detection of a failure. The caller sends hints to all nodes, and does not store them.
 const hintLifetime = 20 * time.Second
 
 // needsHint reports whether the other nodes' view of a monthly pool is off by a tenth of the quota.
@@ -49,13 +44,13 @@ func (hs *homes) needsHint(now time.Duration, k Key, pool *keyPool) bool {
 	return math.Abs(max(count, counted)-known) >= recordedPart*pool.limit.Burst-epsilon
 }
 
-func (hs *homes) isOldHint(wallTime time.Time, r *Record) bool {
-	return r.Monthly && wallTime.Sub(r.At) >= hintLifetime && !hs.ledger.NeedsRecords()
+func (r *Record) isOldHint(wallTime time.Time) bool {
+	return r.Monthly && wallTime.Sub(r.At) >= hintLifetime
 }
 
 func (hs *homes) dropOldHints(now time.Duration, k Key) {
 	if rs, ok := hs.records[k]; ok { // pruneRecords deletes an empty list
-		hs.records[k] = slices.DeleteFunc(rs, func(r Record) bool { return hs.isOldHint(hs.wallClock.at(now), &r) })
+		hs.records[k] = slices.DeleteFunc(rs, func(r Record) bool { return r.isOldHint(hs.wallClock.at(now)) })
 	}
 }
 
@@ -66,9 +61,6 @@ func (hs *homes) limitOf(k Key, l *Limit) *Limit {
 	}
 	return hs.ledger.LimitOf(k, l)
 }
-
-// writesRecords reports whether the use of a long quota is kept in lasting records.
-func (hs *homes) writesRecords(isMonthly bool) bool { return !isMonthly || hs.ledger.NeedsRecords() }
 
 // counted returns the ledger's count of a key, which is zero unless l is a monthly quota.
 func (hs *homes) counted(k Key, l *Limit) float64 {
@@ -100,7 +92,7 @@ func (hs *homes) reviewMonthlyPool(now time.Duration, k Key, l *Limit, mesh *mes
 // isOutdated reports whether the ledger knows the use of a monthly key better than its pool does. In a partition, each
 // new pool would take this side's share of the rest again.
 func (hs *homes) isOutdated(now time.Duration, k Key) bool {
-	if now-hs.chargedAt[k] < restartPoolAfter || hs.members.FractionInForce(now) < 1 || hs.ledger.NeedsRecords() {
+	if now-hs.chargedAt[k] < restartPoolAfter || hs.members.FractionInForce(now) < 1 {
 		return false
 	}
 	_, isCounted := hs.ledger.Used(k)
@@ -118,7 +110,7 @@ func (pool *keyPool) raiseTo(now time.Duration, counted float64) {
 // mostUnleased returns how many tokens beyond its lease one report may take from a pool. A monthly pool gets any more
 // from the ledger. Such use has piled up while the home was unreachable, so the pool may have started with it.
 func (pool *keyPool) mostUnleased(mesh *meshState) float64 {
-	if !mesh.followsLedger {
+	if mesh.counted == 0 {
 		return math.Inf(1)
 	}
 	return max(1, pool.limit.mostGuessed(mesh.known))

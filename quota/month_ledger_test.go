@@ -1,8 +1,6 @@
 package quota_test
 
 import (
-	"math"
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -24,8 +22,6 @@ type count struct {
 	by     *process
 	at     time.Duration
 }
-
-func (f *fakeLedger) NeedsRecords() bool { return false }
 
 func (f *fakeLedger) Used(k quota.Key) (int64, bool) {
 	used, ok := f.used[k]
@@ -149,67 +145,4 @@ func TestTheLastQuarterOfAMonthDoesNotWaitForAnotherRegion(t *testing.T) {
 	if got := 20 + c.sendInTurn(a, 520); got < 500 || got > 503 {
 		t.Errorf("%d of the last 500 requests were admitted", got)
 	}
-}
-
-// While homes write records, their counts end up on the bill.
-func TestARequestIsRecordedOnceIfItsKeyMovesBeforeTheHomeHasAnswered(t *testing.T) {
-	tests := []struct {
-		name       string
-		gap        time.Duration // between requests
-		answerTime time.Duration // from the former home to the client's node
-	}{
-		{name: "busy client", gap: 10 * ms, answerTime: 150 * ms},
-		{name: "quiet client", gap: 600 * ms, answerTime: 240 * ms},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			l := monthly("calls", 1e6)
-			a := ask(l, "acme")
-			for joinAfter := 300 * ms; joinAfter < 1100*ms; joinAfter += 30 * ms {
-				m, home := meshWithoutHome(t, a, l)
-				m.delay = func(*rand.Rand) time.Duration { return ms }
-				node := nodeThatIsNeverHome(a, home)
-				m.distance = func(from, to int) time.Duration {
-					switch {
-					case to == node && from != home:
-						return tt.answerTime
-					case from == node && to == home:
-						return 20 * ms // the handover arrives first
-					default:
-						return 0
-					}
-				}
-				joinAt := m.now + joinAfter
-				m.afterStep = func() {
-					if m.now == joinAt {
-						m.join(home)
-						clear(m.next) // all nodes poll, as after any change of the members
-					}
-				}
-				requests := int(1200 * ms / tt.gap)
-				admitted := m.send(node, a, requests, tt.gap)
-				m.run(4 * time.Second)
-				used := m.engines[home].Used(m.now, time.Unix(1e9, 0), l, a.Key)
-				if admitted != requests || math.Round(used) != float64(requests) {
-					t.Errorf("join after %v: %d of %d requests were admitted, and the home counts %v",
-						joinAfter, admitted, requests, used)
-				}
-			}
-		})
-	}
-}
-
-// nodeThatIsNeverHome returns the one of three nodes that does not follow the home of a.
-func nodeThatIsNeverHome(a quota.Cost, home int) int {
-	first := (home + 1) % 3
-	second := (home + 2) % 3
-	probe := quota.New(0, quota.Config{Self: quota.NodeID(first + 1), Shards: 1})
-	probe.SetMembers(0, []quota.Member{{ID: quota.NodeID(first + 1)}, {ID: quota.NodeID(second + 1)}})
-	probe.Take(0, []quota.Cost{{Limit: rate("probe", 1, 1), Key: a.Key}})
-	var out quota.Output
-	probe.Poll(0, &out)
-	if len(out.Datagrams) == 0 {
-		return second
-	}
-	return first
 }

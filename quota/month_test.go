@@ -376,7 +376,7 @@ func partThatWaits(l *quota.Limit, perSecond float64) float64 {
 	return float64(waits) / float64(requests)
 }
 
-func TestWithoutALedgerAHomeGoesByTheLargestRecord(t *testing.T) {
+func TestAHomeGoesByTheLargestHint(t *testing.T) {
 	l := monthly("calls", 1000)
 	wall := time.Unix(1_800_000_000, 0)
 	a := ask(l, "acme")
@@ -395,7 +395,7 @@ func TestWithoutALedgerAHomeGoesByTheLargestRecord(t *testing.T) {
 				Home:    quota.NodeID(2 + i),
 				Charged: count,
 				Taken:   count,
-				At:      wall.Add(-time.Hour),
+				At:      wall.Add(-time.Second),
 				Monthly: true,
 			})
 		}

@@ -85,7 +85,7 @@ func (b *batch) applyChanges() {
 		isDue := b.now == b.changesAt[i]
 		if isDue && slices.Contains(b.joining, i) {
 			b.restartAlone(i)
-			b.engines[i].NewRecords(b.now, b.wallTime(), nil) // sets the wall clock
+			b.engines[i].NewRecords(b.now, b.wallTime(), 0, 1, nil) // sets the wall clock
 		}
 		if isDue && slices.Contains(b.leaving, i) {
 			b.engines[i].Retire(b.now)
@@ -102,7 +102,7 @@ func (b *batch) applyChanges() {
 
 // gossipRecords sends the records of long quotas to all nodes, as a node does regularly and after each join.
 func (b *batch) gossipRecords(from *quota.Engine) {
-	from.NewRecords(b.now, b.wallTime(), nil)
+	from.NewRecords(b.now, b.wallTime(), 0, 1, nil)
 	for _, r := range from.Records(nil) {
 		for _, to := range b.engines {
 			to.MergeRecord(b.now, b.wallTime(), r)

@@ -66,8 +66,8 @@ func TestUsedUpKeysAreHandedOverBeforeKeysWithLittleUse(t *testing.T) {
 	daily := rate("daily", 1000.0/86400, 1000)
 	l := rate("l", 0.5, 30)
 	m := newMesh(t, 2, daily, l)
-	m.engines[0].NewRecords(m.now, time.Unix(1e9, 0), nil) // sets the wall clock
-	for k := range 60_000 {                                // the first node is the home of more keys than it hands over
+	m.engines[0].NewRecords(m.now, time.Unix(1e9, 0), 0, 1, nil) // sets the wall clock
+	for k := range 60_000 {                                      // the first node is the home of more keys than it hands over
 		m.take(0, ask(daily, strconv.Itoa(k)))
 		m.step()
 	}

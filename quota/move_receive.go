@@ -201,8 +201,7 @@ func (m quotaCount) asRecordOf(sender *peers.Peer) formerRecord {
 // mergeFormerRecord merges a record that has arrived in a datagram, and so counts as written now.
 func (hs *homes) mergeFormerRecord(now time.Duration, m formerRecord) {
 	wallTime := hs.wallClock.at(now)
-	l := hs.limits[m.limit]
-	if l != nil && !hs.writesRecords(l.Monthly) {
+	if l := hs.limits[m.limit]; l != nil && l.Monthly {
 		return // the handover itself raises the pool
 	}
 	hs.mergeRecord(now, wallTime, Record{
@@ -213,6 +212,5 @@ func (hs *homes) mergeFormerRecord(now time.Duration, m formerRecord) {
 		Charged:     m.charged,
 		Taken:       m.taken,
 		At:          wallTime,
-		Monthly:     l != nil && l.Monthly,
 	})
 }

@@ -1,6 +1,7 @@
 package quota_test
 
 import (
+	"math"
 	"strconv"
 	"testing"
 	"time"
@@ -100,7 +101,7 @@ func TestUsageBeyondALoweredQuotaIsKeptWhenTheHomeChanges(t *testing.T) {
 	a := ask(daily(10), "acme")
 	m := newMesh(t, 3, a.Limit)
 	for _, e := range m.engines {
-		e.NewRecords(m.now, time.Unix(1e9, 0), nil) // sets the wall clock
+		e.NewRecords(m.now, time.Unix(1e9, 0), 0, 1, nil) // sets the wall clock
 	}
 	home := m.home(a)
 	user := (home + 1) % 3
@@ -125,7 +126,7 @@ func TestALongQuotaHasNoStandIn(t *testing.T) {
 	admitted := len(m.load(5*time.Second, only((home+1)%3, 20), a))
 	var records []quota.Record
 	for _, e := range m.engines {
-		records = e.NewRecords(m.now, time.Unix(1e9, 0), records)
+		records = e.NewRecords(m.now, time.Unix(1e9, 0), 0, 1, records)
 	}
 	if admitted == 0 || len(records) > 0 {
 		t.Errorf("after %d requests, the records are %+v", admitted, records)
@@ -141,7 +142,7 @@ func TestUseOfALongQuotaCountsOnceIfItIsFirstReportedToTheWrongNode(t *testing.T
 		for distance := 1; distance <= 3; distance++ {
 			m := newMesh(t, 4, l)
 			for _, e := range m.engines {
-				e.NewRecords(m.now, wall, nil) // a monthly quota needs the date
+				e.NewRecords(m.now, wall, 0, 1, nil) // a monthly quota needs the date
 			}
 			home := m.home(a)
 			mistaken := (home + distance) % 4
@@ -157,9 +158,12 @@ func TestUseOfALongQuotaCountsOnceIfItIsFirstReportedToTheWrongNode(t *testing.T
 			m.run(10 * time.Second)
 			var charged int64
 			for _, e := range m.engines {
-				for _, r := range e.NewRecords(m.now, wall, nil) {
+				for _, r := range e.NewRecords(m.now, wall, 0, 1, nil) {
 					charged += r.Charged
 				}
+			}
+			if l.Monthly { // it has no lasting records
+				charged = int64(math.Round(m.engines[home].Used(m.now, wall, l, a.Key)))
 			}
 			if admitted == 0 || charged != int64(admitted) {
 				t.Errorf("%s: the nodes have charged %d tokens for %d requests at node %d", l.Name, charged, admitted, mistaken)
@@ -368,7 +372,7 @@ func TestASingleUseOfALongQuotaIsKeptWhenTheHomeLeaves(t *testing.T) {
 	a := ask(l, "acme")
 	m := newMesh(t, 3, l)
 	for _, e := range m.engines {
-		e.NewRecords(m.now, time.Unix(1e9, 0), nil) // sets the wall clock
+		e.NewRecords(m.now, time.Unix(1e9, 0), 0, 1, nil) // sets the wall clock
 	}
 	home := m.home(a)
 	user := (home + 1) % 3
@@ -404,14 +408,14 @@ func TestTheLastRecordOfAFormerHomeIsNotChargedAfterItsHandover(t *testing.T) {
 	home := m.home(a)
 	other := m.notHome(a)
 	wall := func() time.Time { return time.Unix(1e9, 0).Add(m.now) }
-	m.engines[other].NewRecords(m.now, wall(), nil)
+	m.engines[other].NewRecords(m.now, wall(), 0, 1, nil)
 	m.send(other, a, 10, 50*ms)
 	m.engines[home].Leave(m.now) // it keeps running while it drains
 	m.poll(home)
 	m.send(other, a, 1, 2*time.Second)
-	m.engines[other].NewRecords(m.now, wall(), nil)
+	m.engines[other].NewRecords(m.now, wall(), 0, 1, nil)
 	m.run(10 * time.Second) // records that have ended are deleted
-	for _, r := range m.engines[home].NewRecords(m.now, wall(), nil) {
+	for _, r := range m.engines[home].NewRecords(m.now, wall(), 0, 1, nil) {
 		m.engines[other].MergeRecord(m.now, wall(), r)
 	}
 	if got := m.spend(other, a); got != 9 {

@@ -82,7 +82,7 @@ func (m *mesh) wallTime() time.Time { return time.Unix(1e9, 0).Add(m.now) }
 // exchangeRecords gives all nodes the new records of all nodes.
 func (m *mesh) exchangeRecords() {
 	for _, e := range m.engines {
-		m.mergeEverywhere(e.NewRecords(m.now, m.wallTime(), nil)...)
+		m.mergeEverywhere(e.NewRecords(m.now, m.wallTime(), 0, 1, nil)...)
 	}
 }
 

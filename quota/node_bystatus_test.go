@@ -141,7 +141,7 @@ func TestALookStartsFromTheRecords(t *testing.T) {
 	m.send(home, a, 10, 50*ms)
 	wall := time.Unix(1e9, 0)
 	other := m.notHome(a)
-	for _, r := range m.engines[home].NewRecords(m.now, wall, nil) {
+	for _, r := range m.engines[home].NewRecords(m.now, wall, 0, 1, nil) {
 		m.engines[other].MergeRecord(m.now, wall, r)
 	}
 	if m.mayGuess(other, a) {

@@ -106,14 +106,11 @@ func (e *entry) mayUseStandIn(now time.Duration, members *membership) bool {
 
 // formerHomeAnswersBy returns until when the first report to a new home waits for the former home's last answer. The
 // report would otherwise repeat the tokens that this answer confirms, and both homes would charge them. The result is
-// zero if there are too few tokens to matter. If the count is billed, each token matters, unless a request waits.
-func (e *entry) formerHomeAnswersBy(home *peers.Peer, members *membership, isBilled bool) time.Duration {
+// zero if there are too few tokens to matter.
+func (e *entry) formerHomeAnswersBy(home *peers.Peer, members *membership) time.Duration {
 	hasMoved := e.reportedAt() <= members.LastChangeAt+sequenceTick
 	if !hasMoved || e.seq == e.ackSeq {
 		return 0
-	}
-	if isBilled && e.admitted > e.charged && !e.hasWaiters() {
-		return e.reportedAt() + maxWait // this delays no request, so it allows for a slow or unknown former home
 	}
 	former := e.homeNode
 	if former == nil || former == home || former.State != peers.Alive {

@@ -18,7 +18,7 @@ type Record struct {
 	Limit       uint64 // hash of the limit's name
 	Home        NodeID
 	Incarnation uint32
-	Monthly     bool      // the limit is a monthly quota, so the record lasts until HasExpired
+	Monthly     bool      // the limit is a monthly quota, so the record is a hint or a reset, unless the limit is Local
 	Charged     int64     // tokens, by this home in this incarnation, in total
 	Taken       int64     // tokens missing from the burst at the time At
 	At          time.Time // the home's wall clock, in seconds; used only to compute what refilled since
@@ -84,24 +84,12 @@ func (all records) taken(k Key, wallTime time.Time, l *Limit) (most float64) {
 	return most
 }
 
-// NewRecords appends to dst the records of long quotas that this node has charged, as
-// their home, since the last call. wallTime is the wall clock's time at now.
-func (e *Engine) NewRecords(now time.Duration, wallTime time.Time, dst []Record) []Record {
+// NewRecords appends to dst the records of long quotas that this node has charged, as their home, since it last returned
+// them. wallTime is the wall clock's time at now. It divides the keys into equal parts, and covers only the part of this
+// turn. Calls with consecutive turns, as many as there are parts, cover all keys.
+func (e *Engine) NewRecords(now time.Duration, wallTime time.Time, turn, parts uint64, dst []Record) []Record {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
-	e.compactRecords(now-e.epoch, wallTime)
-	keys := e.homes.unrecorded
-	e.homes.unrecorded = make(map[Key]struct{})
-	e.homes.dueRecords = make(map[Key]struct{})
-	return e.appendRecords(now-e.epoch, wallTime, keys, dst)
-}
-
-// NewRecordsInTurn is like NewRecords, but divides the keys into equal parts, and returns only the records of one part.
-// Calls with consecutive turns, as many as there are parts, cover all keys.
-func (e *Engine) NewRecordsInTurn(now time.Duration, wallTime time.Time, turn, parts uint64, dst []Record) []Record {
-	e.loopMu.Lock()
-	defer e.loopMu.Unlock()
-	e.compactRecords(now-e.epoch, wallTime)
 	if len(e.homes.unrecorded) == 0 {
 		e.homes.unrecorded = make(map[Key]struct{}) // it may have been large
 	}
@@ -144,7 +132,6 @@ func (e *Engine) DueRecords(now time.Duration, wallTime time.Time, dst []Record)
 
 // appendRecords writes the records of keys.
 func (e *Engine) appendRecords(now time.Duration, wallTime time.Time, keys map[Key]struct{}, dst []Record) []Record {
-	e.homes.prepareForRecords(now)
 	e.homes.wallClock = wallClock{now, wallTime}
 	steps := 0
 	for k := range keys {
@@ -162,8 +149,6 @@ func (hs *homes) noteCharge(k Key, pool *keyPool) {
 	pool.hasOwnUse = true
 	if pool.limit.Monthly {
 		hs.chargedAt[k] = pool.lastReport
-	}
-	if !hs.writesRecords(pool.limit.Monthly) {
 		if hs.needsHint(pool.lastReport, k, pool) {
 			hs.unrecorded[k] = struct{}{}
 			hs.dueRecords[k] = struct{}{}
@@ -230,7 +215,6 @@ func (e *Engine) ForgetRecord(r Record) {
 func (e *Engine) MergeRecord(now time.Duration, wallTime time.Time, r Record) bool {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
-	e.homes.prepareForRecords(now - e.epoch)
 	if r.IsReset() {
 		return e.mergeReset(now-e.epoch, wallTime, r)
 	}
@@ -271,11 +255,7 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 // currentRecord returns what the record of k would be now; false if k needs none.
 func (hs *homes) currentRecord(now time.Duration, wallTime time.Time, k Key) (r Record, ok bool) {
 	pool := hs.byKey[k]
-	if pool == nil {
-		r = hs.ownRecord(k)
-		return r, r.Monthly && hs.ledger.NeedsRecords() // deletePool has written it
-	}
-	if !hs.writesRecords(pool.limit.Monthly) && !hs.needsHint(now, k, pool) {
+	if pool == nil || (pool.limit.Monthly && !hs.needsHint(now, k, pool)) {
 		return r, false
 	}
 	mesh := hs.meshState(now, k)
@@ -394,7 +374,7 @@ func (hs *homes) pruneRecords(now time.Duration, most int) {
 		}
 		kept := slices.DeleteFunc(rs, func(r Record) bool {
 			if r.Monthly {
-				return r.HasExpired(wallTime) || hs.isOldHint(wallTime, &r)
+				return r.HasExpired(wallTime) || r.isOldHint(wallTime)
 			}
 			l := hs.limits[limitID(r.Limit)]
 			return l == nil || r.taken(wallTime, l) == 0

@@ -24,7 +24,7 @@ func (m *changingMesh) gossipAllRecords() {
 func (m *changingMesh) leaveOrReturn(node int) {
 	if m.isAway[node] {
 		m.restartAlone(node)
-		m.engines[node].NewRecords(m.now, m.wallTime(), nil) // sets the wall clock
+		m.engines[node].NewRecords(m.now, m.wallTime(), 0, 1, nil) // sets the wall clock
 		for _, r := range m.engines[0].Records(nil) {
 			m.engines[node].MergeRecord(m.now, m.wallTime(), r)
 		}

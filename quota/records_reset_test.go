@@ -55,11 +55,11 @@ func TestANewHomeCountsOnlyTheUseSinceAReset(t *testing.T) {
 	before := time.Unix(1e9, 0)
 	first := lonely(l, 1, 1)
 	use(first, 0, 900, a)
-	old := first.NewRecords(10*time.Second, before, nil)[0]
+	old := first.NewRecords(10*time.Second, before, 0, 1, nil)[0]
 	reset := first.NewReset(before.Add(-time.Minute), l, a.Key) // the clock is behind
 	first.MergeRecord(10*time.Second, before, reset)
 	use(first, 10*time.Second, 300, a)
-	since := first.NewRecords(20*time.Second, before, nil)[0]
+	since := first.NewRecords(20*time.Second, before, 0, 1, nil)[0]
 	since.Home = 3 // it would otherwise replace the old record
 
 	for _, records := range [][]quota.Record{{old, reset, since}, {reset, since, old}, {since, old, reset}} {

@@ -43,7 +43,7 @@ func TestDailyQuotaSurvivesARestart(t *testing.T) {
 	wall := time.Unix(1_800_000_000, 0)
 	e := lonely(l, 1, 1)
 	first := use(e, 0, 700, a)
-	records := e.NewRecords(10*time.Second, wall.Add(10*time.Second), nil)
+	records := e.NewRecords(10*time.Second, wall.Add(10*time.Second), 0, 1, nil)
 	if len(records) != 1 || records[0].Charged < 650 {
 		t.Fatalf("%+v after %d requests", records, first)
 	}
@@ -64,7 +64,7 @@ func TestDailyQuotaOfANodeSurvivesARestart(t *testing.T) {
 	e := lonely(l, 1, 1)
 	use(e, 0, 700, a)
 	records := e.LocalRecords(10*time.Second, wall, nil)
-	if len(records) != 1 || len(e.NewRecords(10*time.Second, wall, nil)) != 0 {
+	if len(records) != 1 || len(e.NewRecords(10*time.Second, wall, 0, 1, nil)) != 0 {
 		t.Fatalf("got the local records %+v, and want none for other nodes", records)
 	}
 	for away, want := range map[time.Duration]int{time.Minute: 300, 12 * time.Hour: 800, 48 * time.Hour: 1000} {
@@ -116,7 +116,7 @@ func recordLimit(t *testing.T, l *quota.Limit, a quota.Cost) uint64 {
 	t.Helper()
 	e := lonely(l, 9, 1)
 	use(e, 0, 10, a)
-	rs := e.NewRecords(0, time.Unix(1, 0), nil)
+	rs := e.NewRecords(0, time.Unix(1, 0), 0, 1, nil)
 	if len(rs) != 1 {
 		t.Fatal("no record")
 	}
@@ -152,7 +152,7 @@ func TestANewHomeNeedNotAskForALongQuotaThatIsInUse(t *testing.T) {
 	m, home := meshWithoutHome(t, a, l)
 	m.send((home+1)%3, a, 8, 10*ms)
 	m.join(home)
-	m.engines[home].NewRecords(m.now, time.Unix(1e9, 0), nil) // sets the wall clock
+	m.engines[home].NewRecords(m.now, time.Unix(1e9, 0), 0, 1, nil) // sets the wall clock
 	m.poll((home + 1) % 3)
 	m.poll((home + 2) % 3)
 	m.run(20 * ms)
@@ -174,7 +174,7 @@ func TestOldRecordsAreNotChargedAfterAHandoverThatIncludesThem(t *testing.T) {
 	}
 	m.send((home+1)%3, a, 2, 10*ms)
 	m.join(home)
-	m.engines[home].NewRecords(m.now, wallTime, nil) // sets the wall clock
+	m.engines[home].NewRecords(m.now, wallTime, 0, 1, nil) // sets the wall clock
 	m.send(home, a, 1, 0)
 	m.engines[home].MergeRecord(m.now, wallTime, old)
 	if got := m.spend(home, a); got != 11 {
@@ -214,7 +214,7 @@ func TestTheUseOfBothSidesOfAPartitionSurvivesARestart(t *testing.T) {
 		m.run(15 * time.Second)
 		m.charge(home, a, quota.ChargeReservation, 100)
 		m.charge(other, a, quota.ChargeReservation, 300)
-		m.engines[home].NewRecords(m.now, m.wallTime(), nil)
+		m.engines[home].NewRecords(m.now, m.wallTime(), 0, 1, nil)
 		m.cut = func(int, int) bool { return false }
 		for i := range m.engines {
 			m.members(i, func(int) quota.MemberState { return quota.Alive })

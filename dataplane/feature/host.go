@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -105,7 +106,7 @@ type Subrequest struct {
 
 // Limiter counts against the limits of the table. dataplane.Limiter describes the methods.
 type Limiter interface {
-	Key(l *quota.Limit, subject []byte) quota.Key
+	billing.Limiter
 	Name(k quota.Key, subject string)
 	Take(asks []quota.Cost) quota.Decision
 	Wait(t quota.Ticket, gone func() bool) quota.Decision

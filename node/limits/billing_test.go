@@ -141,49 +141,23 @@ func (f *fleet) wantMonth(l *quota.Limit, month billing.Month, admitted []int) {
 	}
 }
 
-func monthlyRecord(l *quota.Limit, tenant, taken int, at time.Time) quota.Record {
-	r := usageOf(l, int(new(quota.Secret).KeyAt(l, fmt.Append(nil, tenant), at)), taken, at)
-	r.Monthly = true
-	return r
+func monthlyReset(l *quota.Limit, tenant int, at time.Time) quota.Record {
+	key := new(quota.Secret).KeyAt(l, fmt.Append(nil, tenant), at)
+	return quota.Record{Key: key, Limit: l.RecordID(), Monthly: true, Charged: 1, At: at}
 }
 
-func TestAPastMonthKeepsTheLargestRecordAfterItsReset(t *testing.T) {
-	now, l := noon, monthly(1000)
-	s := stateOf(&now, l)
-	void := monthlyRecord(l, 0, 900, now)
-	reset := quota.Record{Key: void.Key, Limit: void.Limit, Monthly: true, Charged: 1, Taken: -900, At: now}
-	smaller := monthlyRecord(l, 0, 5, now.Add(time.Hour))
-	smaller.Home = 2
-	largest := monthlyRecord(l, 0, 7, now.Add(2*time.Hour))
-	largest.Home = 3
-	s.AddRecords([]quota.Record{void, reset, smaller, largest})
-
-	now = now.AddDate(0, 1, 0)
-	s.Sweep()
-	late := largest // the engine has forgotten the month, and counts a late charge from zero
-	late.Taken = 1
-	s.AddRecords([]quota.Record{late})
-	got := s.counts(billing.MonthAt(noon))[void.Key]
-	if got.Used != 7 || !got.WasReset || len(s.records()) != 2 {
-		t.Errorf("got %+v from the records %+v, want 7 after a reset, from two records", got, s.records())
-	}
-}
-
-func TestPastMonthsMakeRoomFirstAndAreThenIncomplete(t *testing.T) {
+func TestTheResetsOfPastMonthsMakeRoomFirstAndTheseAreThenIncomplete(t *testing.T) {
 	now, l := noon, monthly(1000)
 	s := stateOf(&now, l)
 	january := billing.MonthAt(now)
-	s.AddRecords([]quota.Record{monthlyRecord(l, 0, 900, now), monthlyRecord(l, 1, 800, now)})
+	s.AddRecords([]quota.Record{monthlyReset(l, 0, now), monthlyReset(l, 1, now)})
 	now = now.AddDate(0, 1, 0)
-	s.AddRecords([]quota.Record{monthlyRecord(l, 0, 1, now)})
+	s.AddRecords([]quota.Record{monthlyReset(l, 0, now)})
 	s.dropLeastUsed(now, true, 2)
 
 	other := stateOf(&now, l)
 	if err := other.Merge(s.Snapshot()); err != nil {
 		t.Fatal(err)
-	}
-	if past, current := other.counts(january), other.counts(january+1); len(past) != 1 || len(current) != 1 {
-		t.Errorf("got %v in January and %v in February, want one count in each", past, current)
 	}
 	if past, current := other.hasGapMarker(january), other.hasGapMarker(january+1); !past || current {
 		t.Errorf("got the gaps %v and %v, want only January to have one", past, current)

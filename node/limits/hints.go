@@ -8,8 +8,8 @@ import (
 	"github.com/meshgw/meshgw/quota"
 )
 
-// Unless the ledger awaits an opening, the engine's monthly records are hints for the next home of a key. They include
-// open requests, so they stay out of the State, from which an opening would bill them.
+// The engine's monthly records are hints for the next home of a key. They include open requests and last only for
+// seconds, so they stay out of the State.
 
 const (
 	hintDatagramSize = 1200 // a datagram is full from this size
@@ -18,9 +18,6 @@ const (
 
 // sendHints sends the hints among records to all live nodes, and returns the other records.
 func (l *Limiter) sendHints(records []quota.Record) (lasting []quota.Record) {
-	if l.state.books.NeedsRecords() {
-		return records
-	}
 	var datagrams [][]byte
 	for _, r := range records {
 		if !r.Monthly {

@@ -15,8 +15,8 @@ const (
 	// that are nearest to their limit stay, an eighth makes room.
 	maxRecords = 200_000
 
-	// maxMonthlyRecords is the same bound for monthly quotas. It is separate, so that a flood of other keys cannot
-	// displace their counts. A key has up to three records in a mesh of three nodes.
+	// maxMonthlyRecords is the same bound for the resets of monthly quotas. It is separate, so that a flood of other
+	// keys cannot displace them.
 	maxMonthlyRecords = 600_000
 
 	// maxRecordAge is how long the record of an unknown limit is kept for other nodes, which
@@ -41,9 +41,6 @@ type keeping struct {
 	full atomic.Pointer[time.Time]
 	// kept counts the records that Sweep has kept the last time. Only Sweep uses it.
 	kept recordCounts
-
-	largest atomic.Pointer[largestRecords]                     // as of the last Sweep; nil before the first
-	isFinal atomic.Pointer[func(quota.Record, time.Time) bool] // asks the engine; nil until there is a Limiter
 }
 
 // recordCounts has the number of records of each kind.
@@ -73,14 +70,15 @@ func (s *State) accepts(r *quota.Record) bool {
 	if s.keeping.all.Load() {
 		return true
 	}
-	return !s.hasEnded(now, r) && !isAhead(now, r) && !s.isSuperseded(now, r)
+	return !s.hasEnded(now, r) && !isAhead(now, r)
 }
 
-// hasEnded reports whether all that was used has refilled, or a monthly count is older than the previous month.
+// hasEnded reports whether all that was used has refilled, or a monthly reset is older than the previous month. The
+// monthly counts that nodes of 0.9.0 can send always count as ended, because only the ledger counts a month.
 func (s *State) hasEnded(now time.Time, r *quota.Record) bool {
 	now = now.Truncate(endInterval)
 	if r.Monthly {
-		return monthOf(r) < billing.MonthAt(now)-1
+		return !r.IsReset() || monthOf(r) < billing.MonthAt(now)-1
 	}
 	// A reset outlasts the records that it has made void.
 	if r.IsReset() {
@@ -108,7 +106,6 @@ func (s *State) Sweep() (dropped []quota.Record) {
 	}
 	s.keeping.checked = due
 	s.keeping.quotas = quotas
-	s.findLargest()
 	dropped = s.dropEnded(now)
 	kept := &s.keeping.kept
 	if kept.other >= maxRecords { // the secret is an entry too
@@ -122,7 +119,7 @@ func (s *State) Sweep() (dropped []quota.Record) {
 	return dropped
 }
 
-// dropEnded drops the records that have ended or are superseded, and counts the rest. It returns the resets that it
+// dropEnded drops the records that have ended, and counts the rest. It returns the resets that it
 // has dropped, because the engine drops other records by itself.
 func (s *State) dropEnded(now time.Time) (resets []quota.Record) {
 	// The clock may be years behind when a machine starts.
@@ -134,8 +131,7 @@ func (s *State) dropEnded(now time.Time) (resets []quota.Record) {
 			return true
 		}
 		keep := !s.hasEnded(now, &r) &&
-			(!clockIsSet || !isAhead(now, &r)) &&
-			!s.isSuperseded(now, &r)
+			(!clockIsSet || !isAhead(now, &r))
 		if keep {
 			s.keeping.kept.add(&r)
 		} else if r.IsReset() {
@@ -162,18 +158,15 @@ func (s *State) dropLeastUsed(now time.Time, monthly bool, most int) []quota.Rec
 type need int
 
 const (
-	notNeeded need = iota // the key keeps its count without the record
-	neededForBills
+	neededForBills need = iota
 	neededForLimits
 	alwaysNeeded
 )
 
-func (s *State) needOf(now time.Time, r *quota.Record) need {
+func needOf(now time.Time, r *quota.Record) need {
 	switch {
 	case isGapMarker(r):
 		return alwaysNeeded
-	case s.isOutranked(r):
-		return notNeeded
 	case r.HasExpired(now.Truncate(endInterval)):
 		return neededForBills
 	default:
@@ -197,7 +190,7 @@ func (s *State) leastUsed(now time.Time, records []quota.Record, most int) []quo
 		} else if l := quotas[r.Limit]; l != nil && !isAhead(now, &r) {
 			uses[i].part = r.Used(now.Truncate(endInterval), l)
 		}
-		uses[i].need = s.needOf(now, &r)
+		uses[i].need = needOf(now, &r)
 	}
 	// The order is the same on all nodes.
 	slices.SortFunc(uses, func(a, b use) int {

@@ -11,68 +11,48 @@ import (
 	"github.com/meshgw/meshgw/quota/billing"
 )
 
+// ledgerMesh is an optional interface of a Mesh. Without it, only gossip replicates the ledger.
+type ledgerMesh = books.Mesh
+
+// noPeers is the ledgerMesh of a Mesh that does not implement that interface.
+type noPeers struct{ books.Mesh }
+
+func (noPeers) Peers() []books.Peer { return nil }
+
 // Books returns this node's replica of the ledger, which counts monthly quotas. Limiter.Run runs it.
 func (s *State) Books() *books.Books { return s.books }
 
-// WallTime implements billing.DatedLimiter.
+// WallTime implements billing.Limiter.
 func (l *Limiter) WallTime() time.Time { return l.state.now() }
 
-// Count implements billing.Counter.
+// Count implements billing.Limiter.
 func (l *Limiter) Count(limit *quota.Limit, k quota.Key, amount int64) {
 	l.state.books.Count(limit, k, amount)
 }
 
-// CountsInAdvance implements billing.Counter.
-func (l *Limiter) CountsInAdvance() bool { return l.state.books.NeedsRecords() }
-
 // CountsOf returns the counts of the mesh's monthly quotas for the periods that end in a month.
 func (l *Limiter) CountsOf(month billing.Month) billing.Counts {
-	counts := monthCounts{limiter: l, month: month}
-	if l.state.books.NeedsRecords() && month < billing.MonthAt(l.state.now()) {
-		counts.recorded = l.state.counts(month)
-	}
-	return counts
-}
-
-// monthlyUse returns the use of a monthly quota's key. Until the opening, only the engine knows the use at older nodes.
-func (l *Limiter) monthlyUse(limit *quota.Limit, k quota.Key) int64 {
-	used := l.state.books.UsedNow(k)
-	if l.state.books.NeedsRecords() {
-		return max(used, l.usedInEngine(limit, k))
-	}
-	return used
+	return monthCounts{limiter: l, month: month}
 }
 
 // monthCounts implements billing.Counts.
 type monthCounts struct {
 	limiter *Limiter
 	month   billing.Month
-
-	// recorded has the largest records of a month that the engine has forgotten. It is nil after the opening.
-	recorded map[quota.Key]billing.Count
 }
 
 func (m monthCounts) Of(l *quota.Limit, k quota.Key) billing.Count {
 	accounts := m.limiter.state.books
 	return billing.Count{
 		Limit:    l.RecordID(),
-		Used:     max(m.limiter.monthlyUse(l, k), m.recorded[k].Used),
+		Used:     accounts.UsedNow(k),
 		WasReset: accounts.SlotOf(k).Reset != 0,
 		Extra:    accounts.Extra(k),
 	}
 }
 
 func (m monthCounts) All() map[quota.Key]billing.Count {
-	state := m.limiter.state
-	all := state.books.Counts(m.month)
-	if state.books.NeedsRecords() {
-		for key, count := range state.counts(m.month) {
-			if count.Used > all[key].Used {
-				all[key] = count
-			}
-		}
-	}
-	return all
+	return m.limiter.state.books.Counts(m.month)
 }
 
 func (m monthCounts) Gap() string {

@@ -25,7 +25,6 @@ import (
 type Limiter struct {
 	engine *quota.Engine // for the scopes mesh and node
 	self   quota.NodeID
-	name   string    // of this node
 	epoch  time.Time // zero of the engine's time
 	state  *State
 	mesh   Mesh
@@ -113,7 +112,6 @@ func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Lo
 	settings := quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation, ReclaimAfter: c.ReclaimAfter}
 	l := &Limiter{
 		self:           settings.Self,
-		name:           id.Node,
 		peersOfLedger:  noPeers{},
 		engine:         quota.New(0, settings),
 		regional:       quota.New(0, settings),
@@ -147,8 +145,6 @@ func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Lo
 	l.engine.UseLedger(state.books)
 	l.router = newRelayRouter(l.self, func(to quota.NodeID, data []byte) { l.sendToService(relayService, to, data) })
 	state.local.inUse = func() []quota.Record { return l.engine.LocalRecords(l.now(), state.now(), nil) }
-	isFinal := func(r quota.Record, wallTime time.Time) bool { return l.engine.IsFinal(l.now(), wallTime, r) }
-	state.keeping.isFinal.Store(&isFinal)
 	return l
 }
 

@@ -23,7 +23,6 @@ const (
 func (l *Limiter) Run(ctx context.Context) {
 	defer close(l.ended)
 	defer l.state.file.SaveOrRetry()
-	defer l.state.hasStopped.Store(true)
 	// The records are published after the leases were given back, so that unused tokens are not counted.
 	defer l.saveRecords()
 	defer l.sendRecords()
@@ -34,7 +33,6 @@ func (l *Limiter) Run(ctx context.Context) {
 	wg.Go(func() { l.awaitSecret(loopCtx) })
 	wg.Go(func() { l.recordsLoop(loopCtx) })
 	wg.Go(func() { l.state.books.Run(loopCtx, l.peersOfLedger) })
-	wg.Go(func() { l.openingLoop(loopCtx) })
 	wg.Go(func() { l.state.file.Run(loopCtx) })
 	wg.Go(func() { l.state.local.file.Run(loopCtx) })
 
@@ -152,7 +150,7 @@ func (l *Limiter) recordsLoop(ctx context.Context) {
 	tick := time.NewTicker(recordsInterval / recordsTurns)
 	defer tick.Stop()
 	var turn uint64
-	first := l.engine.NewRecords(l.now(), l.state.now(), nil) // handovers need the wall clock from the start
+	first := l.engine.NewRecords(l.now(), l.state.now(), 0, 1, nil) // handovers need the wall clock from the start
 	l.state.AddRecords(l.sendHints(first))
 	due := l.recordsDue // nil until gap fires
 	var gap <-chan time.Time
@@ -174,7 +172,7 @@ func (l *Limiter) recordsLoop(ctx context.Context) {
 			l.sendRecords()
 		case <-tick.C:
 			turn++
-			l.send(l.engine.NewRecordsInTurn(l.now(), l.state.now(), turn, recordsTurns, nil))
+			l.send(l.engine.NewRecords(l.now(), l.state.now(), turn, recordsTurns, nil))
 			if turn%recordsTurns == 0 {
 				l.saveRecords()
 			}
@@ -188,7 +186,7 @@ func (l *Limiter) mergeRecords() {
 	now := l.now()
 	wall := l.state.now()
 	fresh := l.state.takeFresh()
-	l.state.reviewRecords(fresh)
+	l.state.noteResets(fresh)
 	for _, r := range fresh {
 		l.engine.MergeRecord(now, wall, r)
 		if r.IsReset() {
@@ -207,7 +205,7 @@ func (l *Limiter) saveRecords() {
 		}
 	}
 	// Rounding can make a burst of exactly one minute a long quota. Its records are dropped, so that none pile up.
-	l.regional.NewRecords(l.now(), l.state.now(), nil)
+	l.regional.NewRecords(l.now(), l.state.now(), 0, 1, nil)
 	l.state.setUnsent(l.engine.PendingRecords(l.now(), l.state.now(), nil))
 	l.state.file.Touch()
 	l.state.local.file.Touch()
@@ -215,7 +213,7 @@ func (l *Limiter) saveRecords() {
 
 // sendRecords sends the usage that this node has charged since the last call to the other nodes.
 func (l *Limiter) sendRecords() {
-	l.send(l.engine.NewRecords(l.now(), l.state.now(), nil))
+	l.send(l.engine.NewRecords(l.now(), l.state.now(), 0, 1, nil))
 }
 
 // send replicates records of this node, and reports whether there were any.

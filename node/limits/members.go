@@ -17,9 +17,6 @@ func (l *Limiter) refreshMembers() {
 		return
 	}
 	hasNewcomer := hasJoined(l.members, all)
-	if hasNewcomer {
-		l.noteOlderPeers(l.peersOfLedger.Peers()) // before the engine charges the newcomer's requests
-	}
 	l.members = all
 	var inMesh, inRegion []quota.Member
 	nodes := make(map[quota.NodeID]string, len(all))

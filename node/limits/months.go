@@ -3,47 +3,23 @@ package limits
 import (
 	"time"
 
-	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/quota/billing"
 )
 
-// The State has the resets of monthly quotas. It has their other records only until the ledger has taken them over.
+// The State has the resets of monthly quotas. Their counts are in the ledger.
 
 func monthOf(r *quota.Record) billing.Month { return billing.MonthAt(r.MonthStart()) }
 
-func writerOf(r *quota.Record) books.Run { return books.Run{Node: r.Home, Incarnation: r.Incarnation} }
+func isMonthlyCount(r *quota.Record) bool { return r.Monthly && !r.IsReset() }
 
-// counts reads all records, and returns the count of each key of a month.
-func (s *State) counts(month billing.Month) map[quota.Key]billing.Count {
-	return s.countsExcept(month, nil)
-}
-
-// countsExcept is like counts, but leaves out the records of some homes.
-func (s *State) countsExcept(month billing.Month, ignored map[books.Run]bool) map[quota.Key]billing.Count {
-	var records []quota.Record
-	resets := largestRecords{resets: map[quota.Key]time.Time{}}
-	s.eachRecord(func(r *quota.Record) {
-		if !r.Monthly || monthOf(r) != month || isGapMarker(r) || ignored[writerOf(r)] {
-			return
-		}
-		records = append(records, *r)
-		if r.IsReset() {
-			resets.resets[r.Key] = r.At
-		}
-	})
-	byKey := map[quota.Key]billing.Count{}
+// noteResets passes the resets of monthly quotas among records to the ledger.
+func (s *State) noteResets(records []quota.Record) {
 	for i := range records {
-		r := &records[i]
-		count := byKey[r.Key]
-		count.Limit = r.Limit
-		count.WasReset = count.WasReset || r.IsReset()
-		if !resets.isVoid(r) {
-			count.Used = max(count.Used, r.Taken)
+		if r := &records[i]; r.Monthly && r.IsReset() {
+			s.books.NoteReset(r.Key, r.Charged)
 		}
-		byKey[r.Key] = count
 	}
-	return byKey
 }
 
 // gapLimit is the limit of gap markers. No limit of a route table has an empty name.
@@ -63,11 +39,11 @@ func gapMarker(month billing.Month, now time.Time) quota.Record {
 
 func isGapMarker(r *quota.Record) bool { return r.IsReset() && r.Limit == gapLimit.RecordID() }
 
-// markGaps marks the months that lose a count with the dropped records.
+// markGaps marks the months whose counts are wrong without the dropped resets.
 func (s *State) markGaps(now time.Time, dropped []quota.Record) {
 	months := map[billing.Month]bool{}
 	for i := range dropped {
-		if r := &dropped[i]; r.Monthly && !s.isOutranked(r) {
+		if r := &dropped[i]; r.Monthly {
 			months[monthOf(r)] = true
 		}
 	}

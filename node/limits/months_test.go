@@ -380,13 +380,11 @@ func TestAResetGivesATenantItsMonthBack(t *testing.T) {
 	})
 }
 
-func TestOtherKeysDoNotDisplaceMonthlyCounts(t *testing.T) {
+func TestOtherKeysDoNotDisplaceMonthlyResets(t *testing.T) {
 	now, l, m := noon, daily(), monthly(1000)
 	s := stateOf(&now, l)
 	s.SetQuotas([]*quota.Limit{l, m})
-	modest := usageOf(m, int(new(quota.Secret).KeyAt(m, nil, now)), 1, now)
-	modest.Monthly = true
-	records := []quota.Record{modest}
+	records := []quota.Record{monthlyReset(m, 0, now)}
 	for i := range maxRecords {
 		records = append(records, usageOf(l, i, 50, now))
 	}

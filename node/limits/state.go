@@ -37,12 +37,9 @@ type State struct {
 	unsent atomic.Pointer[[]byte] // see setUnsent; never nil
 
 	secretUsed atomic.Bool // the node has had routes, so clients may depend on its secret
-	hasStopped atomic.Bool // see fileSnapshot
 	isAdding   atomic.Bool // AddRecords is running
 
 	savedSecret atomic.Pointer[quota.Secret] // the last secret that saveSecret has written; nil before that
-
-	hasOlderPeer atomic.Bool // see eachLedgerRecord
 
 	mu          sync.Mutex // guards the rest
 	allFresh    bool       // takeFresh returns all records
@@ -66,7 +63,7 @@ func OpenState(dir *datadir.Dir, now func() time.Time, log zerolog.Logger) (*Sta
 	if err != nil {
 		return nil, err
 	}
-	s.reviewRecords(s.records())
+	s.noteResets(s.records())
 	// The log is set last, because loading the node's own secret is not worth a log line.
 	s.log = log
 	return s, nil
@@ -91,6 +88,17 @@ func newState(now func() time.Time) *State {
 	_, _ = rand.Read(own[:]) // never fails, see crypto/rand
 	s.secret.Store(own)
 	return s
+}
+
+// fileSnapshot returns the content of the State's file.
+func (s *State) fileSnapshot() []byte { return append(s.Snapshot(), *s.unsent.Load()...) }
+
+// fileDigest returns nil if the file has to be written although the State has not changed.
+func (s *State) fileDigest() []byte {
+	if len(*s.unsent.Load()) > 0 {
+		return nil
+	}
+	return s.Digest()
 }
 
 // restore merges what was saved. Usage counts as going on until the limits are known.
@@ -230,8 +238,7 @@ func (s *State) setUnsent(records []quota.Record) {
 	var data []byte
 	for i := range records {
 		r := &records[i]
-		isHint := r.Monthly && !s.books.NeedsRecords()
-		if !isHint && (s.showsUse(r) || s.replacesUse(r)) {
+		if !isMonthlyCount(r) && (s.showsUse(r) || s.replacesUse(r)) {
 			key := recordKey(r)
 			data = crdt.Entry{Key: key, Version: s.Version(key) + 1, Value: r.Append(nil)}.Append(data)
 		}
@@ -242,14 +249,11 @@ func (s *State) setUnsent(records []quota.Record) {
 // showsUse reports whether r is a reset, or has tokens that have not refilled. Most records of modest clients have
 // none. Other nodes reject such records, so storing them would make gossip repair the replicas again and again.
 func (s *State) showsUse(r *quota.Record) bool {
-	if r.HasExpired(s.now()) { // the engine has forgotten that month, so r could replace its count with less
-		return false
-	}
 	l := (*s.quotas.Load())[r.Limit]
 	if l == nil {
 		return true
 	}
-	return r.Monthly || r.IsReset() || r.Used(s.now(), l) > 0
+	return r.IsReset() || r.Used(s.now(), l) > 0
 }
 
 // replacesUse reports whether r replaces a record that still shows use, as after a refund.

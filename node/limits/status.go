@@ -55,12 +55,8 @@ func (l *Limiter) keysOf(e *quota.Engine) iter.Seq2[string, api.LimitKey] {
 // seconds old. A monthly quota of the whole mesh goes by the ledger, so it leaves out open requests.
 func (l *Limiter) Used(limit *quota.Limit, k quota.Key) int64 {
 	if billing.IsCounted(limit) {
-		return l.monthlyUse(limit, k)
+		return l.state.books.UsedNow(k)
 	}
-	return l.usedInEngine(limit, k)
-}
-
-func (l *Limiter) usedInEngine(limit *quota.Limit, k quota.Key) int64 {
 	return int64(math.Round(l.engineOf(limit).Used(l.now(), l.state.now(), limit, k)))
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/settings"
 )
 
@@ -31,6 +32,7 @@ var steps = []step{
 	{1, "0.3.0", "the source lines in findings.json", redactFindings},
 	{2, "0.4.0", "the membership", recordMembership},
 	{3, "0.8.0", "the failed requests in findings.json", addFactsToFindings},
+	{4, "0.9.0", "the monthly counts", func(env Env) error { return limits.MigrateMonthlyCounts(env.Dir) }},
 }
 
 // Dir is the data directory as the steps see it. A node passes a datadir.Deferring, so that it starts on a full disk.

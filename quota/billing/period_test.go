@@ -53,8 +53,9 @@ func TestNoBillingDaySelectsAMonthThatHasEnded(t *testing.T) {
 // stoppedLimiter is a limiter whose clock stands still.
 type stoppedLimiter struct{ now time.Time }
 
-func (s stoppedLimiter) Secret() *quota.Secret { return new(quota.Secret) }
-func (s stoppedLimiter) WallTime() time.Time   { return s.now }
+func (s stoppedLimiter) Secret() *quota.Secret                { return new(quota.Secret) }
+func (s stoppedLimiter) WallTime() time.Time                  { return s.now }
+func (s stoppedLimiter) Count(*quota.Limit, quota.Key, int64) {}
 func (s stoppedLimiter) Key(l *quota.Limit, subject []byte) quota.Key {
 	return s.Secret().KeyAt(l, subject, s.now)
 }

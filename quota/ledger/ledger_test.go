@@ -261,11 +261,10 @@ func TestOpeningsAtSeveralNodesAddTheMissingUseOnce(t *testing.T) {
 	a := newLedger(1, 10)
 	b := newLedger(2, 10)
 	for round := int64(1); round <= 2; round++ {
-		a.RequireOpening()
 		a.Seal(at(0), january, []Entry{entry(1, 30)})
 		fetch(t, at(0), b, a)
 		for _, l := range []*Ledger{a, b} {
-			l.Open(map[billing.Month][]Entry{january: {entry(1, 100*round)}}, l.Batched())
+			l.Open(map[billing.Month][]Entry{january: {entry(1, 100*round)}})
 		}
 		fetch(t, at(0), a, b)
 		if got := amounts(a)[1]; got != 100*round || a.AwaitsOpening() {
@@ -302,8 +301,7 @@ func sample(tb testing.TB) *Ledger {
 	l.Fold(at(foldAfter))
 	l.Seal(at(foldAfter), january, []Entry{entry(1, -1)})
 	l.Beat(at(foldAfter))
-	l.RequireOpening()
-	l.Open(map[billing.Month][]Entry{january: {entry(3, 70)}}, l.Batched())
+	l.Open(map[billing.Month][]Entry{january: {entry(3, 70)}})
 	change, err := l.ExtraChange(at(0), january, 1, 5000)
 	if err != nil || l.Merge(at(0), change) != nil {
 		tb.Fatal("the extra amount was not set")

@@ -2,33 +2,25 @@ package ledger
 
 import (
 	"slices"
-	"time"
 
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/meshgw/meshgw/quota/billing"
 )
 
-// An opening is the opening balance of a month: the use at nodes that write no batches. Replicas keep the larger amount
+// An opening is the opening balance of a month: the use under releases that wrote no batches. Replicas keep the larger amount
 // of each slot, so it does not matter how often or where an opening is written.
 type opening struct {
 	counts counts
 	hash   uint64
 }
 
-// AwaitsOpening reports whether the mesh has use that is in neither the batches nor the opening balance.
+// AwaitsOpening reports whether a node of 0.9.0 has found use that is in neither the batches nor the opening balance.
+// Later releases only pass that mark on, and clear it with Open.
 func (l *Ledger) AwaitsOpening() bool { return l.era%2 == 1 }
 
-// RequireOpening makes AwaitsOpening true at all nodes, until one of them calls Open.
-func (l *Ledger) RequireOpening() {
-	if !l.AwaitsOpening() {
-		l.era++
-		l.changes++
-	}
-}
-
-// Batched returns the count of each slot without its opening balance.
-func (l *Ledger) Batched() map[Slot]int64 {
+// batched returns the count of each slot without its opening balance.
+func (l *Ledger) batched() map[Slot]int64 {
 	batched := make(map[Slot]int64, l.Keys())
 	for _, month := range l.Months() {
 		for e := range l.Sums(month) {
@@ -41,32 +33,10 @@ func (l *Ledger) Batched() map[Slot]int64 {
 	return batched
 }
 
-// Recent returns what the batches that have arrived within maxAge add to each slot. It lacks the batches that are old
-// enough to have been folded.
-func (l *Ledger) Recent(now Now, maxAge time.Duration) map[Slot]int64 {
-	recent := map[Slot]int64{}
-	for _, b := range l.books {
-		for _, r := range b.runs {
-			r.addArrivalsAfter(now.Elapsed-maxAge, recent)
-		}
-	}
-	return recent
-}
-
-func (r *run) addArrivalsAfter(elapsed time.Duration, amounts map[Slot]int64) {
-	for _, kept := range r.kept {
-		if kept.arrivedAt <= elapsed {
-			continue
-		}
-		for e := range kept.counts.all() {
-			amounts[e.Slot] += e.Amount
-		}
-	}
-}
-
-// Open raises each opening balance to the difference between totals and batched, which is a result of Batched. That
-// result must have all batches whose requests the totals include, or these requests are counted twice.
-func (l *Ledger) Open(totals map[billing.Month][]Entry, batched map[Slot]int64) {
+// Open raises each opening balance to the part of its total that the batches do not cover. If a total includes requests
+// whose batches this replica lacks, these requests are counted twice.
+func (l *Ledger) Open(totals map[billing.Month][]Entry) {
+	batched := l.batched()
 	for month, entries := range totals {
 		var balances []Entry
 		for _, e := range entries {

@@ -55,6 +55,9 @@ func (l *lone) Configure(all []*quota.Limit) {
 }
 
 func (l *lone) Key(of *quota.Limit, subject []byte) quota.Key { return l.secret.Key(of, subject) }
+func (l *lone) Secret() *quota.Secret                         { return &l.secret }
+func (l *lone) WallTime() time.Time                           { return time.Now() }
+func (l *lone) Count(*quota.Limit, quota.Key, int64)          {}
 
 func (l *lone) Name(k quota.Key, subject string) {
 	l.mu.Lock()

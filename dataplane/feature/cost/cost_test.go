@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -33,6 +34,9 @@ type limiter struct {
 
 func (l *limiter) Configure(all []*quota.Limit)                  { l.engine.Configure(0, all) }
 func (l *limiter) Key(of *quota.Limit, subject []byte) quota.Key { return l.secret.Key(of, subject) }
+func (l *limiter) Secret() *quota.Secret                         { return &l.secret }
+func (l *limiter) WallTime() time.Time                           { return time.Now() }
+func (l *limiter) Count(*quota.Limit, quota.Key, int64)          {}
 func (l *limiter) Name(quota.Key, string)                        {}
 func (l *limiter) Take(asks []quota.Cost) quota.Decision         { return l.engine.Take(0, asks) }
 func (l *limiter) Release(asks []quota.Cost)                     { l.engine.Release(asks) }

@@ -18,7 +18,6 @@ type reservation struct {
 	limit    *live.Limit
 	ask      quota.Cost
 	decision quota.Decision // for a shadow limit, the verdict can still be Wait
-	advance  int64          // see billing.Advance
 }
 
 // exceedsBurst reports whether the limit would deny the reservation even if nothing had been used.
@@ -71,9 +70,6 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 		r := &all[i]
 		if !r.limit.Shadow {
 			r.limit.Counts.Allowed.Add(1)
-		}
-		if r.decision.Verdict == quota.Allow {
-			r.advance = billing.Advance(limiter, &r.ask, r.ask.Amount)
 		}
 		if !r.limit.Shadow && r.ask.Limit.Monthly {
 			x.Scratch.MonthlyQuotas = append(x.Scratch.MonthlyQuotas, r.decision)
@@ -154,7 +150,7 @@ func (l *limits) settle(r reservation, cost int64) {
 	if !isAllowed {
 		return
 	}
-	billing.Add(l.host.Proxy.Limiter(), &r.ask, cost-r.advance)
+	billing.Add(l.host.Proxy.Limiter(), &r.ask, cost)
 	if cost == r.ask.Amount && !r.ask.Limit.Reserves { // the home counts the open reservations of tokens
 		return
 	}

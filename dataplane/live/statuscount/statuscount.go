@@ -53,7 +53,6 @@ type Entry struct {
 	Key      []routetable.KeyPart
 	Statuses *Statuses
 	Shadow   bool
-	Advance  int64 // see billing.Advance
 }
 
 // Reset prepares t for another request, keeping its memory.

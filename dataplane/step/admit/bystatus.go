@@ -43,11 +43,9 @@ func (checker *Limits) settle(x *exchange.Exchange, status int) {
 func (checker *Limits) settleEntry(x *exchange.Exchange, e *statuscount.Entry, status int) {
 	isDue := e.IsDue(status, x.Result.Status)
 	isRefund := e.Ask.Charge == quota.ChargeBack
-	var amount int64
 	if isDue != isRefund {
-		amount = 1
+		billing.Add(checker.Limiter, &e.Ask, 1)
 	}
-	billing.Add(checker.Limiter, &e.Ask, amount-e.Advance)
 	if !isDue {
 		return
 	}
@@ -118,17 +116,16 @@ func (checker *Limits) countAdmitted(x *exchange.Exchange, charged []quota.Cost)
 		case l.Count == nil:
 			billing.Add(checker.Limiter, &charged[i], 1)
 		default:
-			awaitStatus(x, l, charged[i], quota.ChargeBack).Advance = billing.Advance(checker.Limiter, &charged[i], 1)
+			awaitStatus(x, l, charged[i], quota.ChargeBack)
 		}
 	}
 }
 
-// awaitStatus adds an entry to the tally. The result is valid until the next call.
-func awaitStatus(x *exchange.Exchange, l *live.Limit, ask quota.Cost, then quota.Charge) *statuscount.Entry {
+// awaitStatus adds an entry to the tally.
+func awaitStatus(x *exchange.Exchange, l *live.Limit, ask quota.Cost, then quota.Charge) {
 	ask.Charge = then
 	tally := &x.Scratch.Tally
 	tally.Open = append(tally.Open, statuscount.Entry{Ask: ask, Key: l.Key, Statuses: l.Count, Shadow: l.Shadow})
-	return &tally.Open[len(tally.Open)-1]
 }
 
 // checkGuesses rejects a request whose client has used up a limit on guesses. It runs before any credentials are

@@ -17,15 +17,13 @@ import (
 // counter admits every request, and adds up what the data plane counts.
 type counter struct {
 	limiter
-	inAdvance bool
-	sum       atomic.Int64
+	sum atomic.Int64
 }
 
 func (c *counter) Configure([]*quota.Limit)                        {}
 func (c *counter) Release([]quota.Cost)                            {}
 func (c *counter) Take(asks []quota.Cost) quota.Decision           { return quota.Decision{Limit: asks[0].Limit} }
 func (c *counter) Count(_ *quota.Limit, _ quota.Key, amount int64) { c.sum.Add(amount) }
-func (c *counter) CountsInAdvance() bool                           { return c.inAdvance }
 
 func startCounting(t *testing.T, c *counter, limit string) *gateway {
 	t.Helper()
@@ -67,14 +65,12 @@ func TestEachRequestIsCountedOnceForItsMonth(t *testing.T) {
 		"rate: 9/month, scope: node":              0,
 		"rate: 9/d":                               0,
 	} {
-		for _, inAdvance := range []bool{false, true} {
-			c := &counter{inAdvance: inAdvance}
-			g := startCounting(t, c, limit)
-			g.expect("/200", "200 200")
-			g.expect("/404", "404")
-			if got := c.sum.Load(); got != want {
-				t.Errorf("%s, in advance %v: %d requests were counted, want %d", limit, inAdvance, got, want)
-			}
+		c := new(counter)
+		g := startCounting(t, c, limit)
+		g.expect("/200", "200 200")
+		g.expect("/404", "404")
+		if got := c.sum.Load(); got != want {
+			t.Errorf("%s: %d requests were counted, want %d", limit, got, want)
 		}
 	}
 }

@@ -6,12 +6,13 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
 )
 
 // Limiter decides whether requests are within their limits. It must be safe for concurrent use.
 type Limiter interface {
-	// Key returns the key of a subject of l.
-	Key(l *quota.Limit, subject []byte) quota.Key
+	billing.Limiter
+
 	// Name stores the subject of a key in readable form. It is called for those decisions that have First set.
 	// Quoted values in the subject come from the client and may be credentials, so they must not be shown.
 	Name(k quota.Key, subject string)

@@ -18,8 +18,7 @@ func (s *schema) ledger(t *testing.T) {
 	now.Elapsed = time.Minute
 	l.Fold(now)
 	l.Seal(now, month, used(1))
-	l.RequireOpening()
-	l.Open(map[billing.Month][]ledger.Entry{month: used(70)}, l.Batched())
+	l.Open(map[billing.Month][]ledger.Entry{month: used(70)})
 	change, err := l.ExtraChange(now, month, 3, 5000)
 	must(t, err)
 	must(t, l.Merge(now, change))

@@ -30,8 +30,7 @@ type Books struct {
 	extras   extras
 	disk     disk
 
-	isActive      atomic.Bool // this process may count, so it sends heartbeats
-	awaitsOpening atomic.Bool // a copy of the ledger's value
+	isActive atomic.Bool // this process may count, so it sends heartbeats
 
 	resetsMu sync.RWMutex // guards resets; a writer also holds mu
 	resets   map[quota.Key]int64
@@ -83,7 +82,6 @@ func (b *Books) change(edit func(ledger.Now)) {
 		return
 	}
 	edit(b.now())
-	b.awaitsOpening.Store(b.ledger.AwaitsOpening())
 	b.extras.update(b.ledger)
 }
 
@@ -139,26 +137,4 @@ func (b *Books) ForgetReset(k quota.Key) {
 func (b *Books) Used(k quota.Key) (used int64, ok bool) {
 	used, ok = b.ledger.SettledSum(b.SlotOf(k))
 	return max(0, used), ok
-}
-
-// NeedsRecords implements quota.Ledger. It is true from RequireOpening until Open, at any node.
-func (b *Books) NeedsRecords() bool { return b.awaitsOpening.Load() }
-
-// RequireOpening declares that the mesh has use that is not in the ledger.
-func (b *Books) RequireOpening() {
-	b.change(func(ledger.Now) { b.ledger.RequireOpening() })
-}
-
-// Batched is ledger.Ledger.Batched, and includes this node's latest requests.
-func (b *Books) Batched() (batched map[ledger.Slot]int64) {
-	b.change(func(now ledger.Now) {
-		b.seal(now)
-		batched = b.ledger.Batched()
-	})
-	return batched
-}
-
-// Open is ledger.Ledger.Open.
-func (b *Books) Open(totals map[billing.Month][]ledger.Entry, batched map[ledger.Slot]int64) {
-	b.change(func(ledger.Now) { b.ledger.Open(totals, batched) })
 }

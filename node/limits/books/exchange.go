@@ -46,6 +46,7 @@ type Peer struct {
 	RTT     time.Duration
 	IsAlive bool
 	IsOlder bool // its release has no ledger
+	MayOpen bool // it runs 0.9.0, which holds the counts of earlier releases until it has written an opening balance
 }
 
 // message is a request or an answer of Service. A request with a digest asks for a delta.

@@ -24,17 +24,10 @@ func (b *Books) UsedNow(k quota.Key) int64 {
 
 // Counts returns the count of each key of a month, without the counts that resets have replaced.
 func (b *Books) Counts(month billing.Month) map[quota.Key]billing.Count {
-	return b.CountsBefore(month, 0)
-}
-
-// CountsBefore is like Counts, but leaves out the requests of which this node has learned within minAge.
-func (b *Books) CountsBefore(month billing.Month, minAge time.Duration) map[quota.Key]billing.Count {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	recent := b.ledger.Recent(b.now(), minAge)
 	counts := map[quota.Key]billing.Count{}
 	for e := range b.ledger.Sums(month) {
-		e.Amount -= max(0, recent[e.Slot])
 		if k := quota.Key(e.Key); e.Reset == b.resets[k] && e.Amount > 0 {
 			counts[k] = billing.Count{Limit: e.Limit, Used: e.Amount, WasReset: e.Reset != 0}
 		}
@@ -70,13 +63,13 @@ func (b *Books) Gaps(month billing.Month, peers []Peer) (reasons []string) {
 		reasons = append(reasons, "this node may lack counts of "+listNodes(names)+
 			". If a node will not return, run 'meshgw remove NAME'")
 	}
-	if names := Older(peers); b.IsActive() && len(names) > 0 {
+	if names := olderNames(peers); b.IsActive() && len(names) > 0 {
 		reasons = append(
 			reasons,
-			"the counts are estimates while these nodes run meshgw 0.8.0 or older: "+listNodes(names),
+			"the counts lack the requests of these nodes, which run meshgw 0.8.0 or older: "+listNodes(names),
 		)
-	} else if b.ledger.AwaitsOpening() {
-		reasons = append(reasons, "the counts are estimates until the upgrade has been confirmed by all nodes")
+	} else if b.ledger.AwaitsOpening() && slices.ContainsFunc(peers, func(p Peer) bool { return p.MayOpen }) {
+		reasons = append(reasons, "the nodes of meshgw 0.9.0 have not yet taken over the counts of meshgw 0.8.0")
 	}
 	if b.ledger.HasLostTenants(month) {
 		reasons = append(reasons, DroppedCounts)
@@ -118,46 +111,14 @@ func listNodes(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
 }
 
-// Older returns the names of the peers whose release has no ledger.
-func Older(peers []Peer) (names []string) {
+// olderNames returns the names of the peers whose release has no ledger.
+func olderNames(peers []Peer) (names []string) {
 	for _, p := range peers {
 		if p.IsOlder {
 			names = append(names, p.Name)
 		}
 	}
 	return names
-}
-
-// Run identifies a process as the records of the limiter do.
-type Run struct {
-	Node        quota.NodeID
-	Incarnation uint32
-}
-
-// KnownProcesses returns the set of the processes that count in the ledger, or have done so.
-func (b *Books) KnownProcesses() map[Run]bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	known := map[Run]bool{}
-	for _, p := range b.ledger.Processes() {
-		known[Run{Node: quota.NodeID(p.Node), Incarnation: p.Incarnation}] = true
-	}
-	return known
-}
-
-// HasHeardAll reports whether this node has all counts that are older than maxAge, of the live peers and of every other
-// process that has not ended.
-func (b *Books) HasHeardAll(maxAge time.Duration, peers []Peer) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	isHeard := map[quota.NodeID]bool{}
-	for _, p := range b.ledger.Expected(b.now()) {
-		if p.Age > maxAge {
-			return false
-		}
-		isHeard[quota.NodeID(p.Node)] = true
-	}
-	return !slices.ContainsFunc(peers, func(p Peer) bool { return p.IsAlive && !isHeard[p.ID] })
 }
 
 // LostNodes returns the names of the nodes whose counts are late, and that are not among the live peers. A name can be

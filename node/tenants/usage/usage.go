@@ -20,7 +20,7 @@ import (
 
 // Limiter is the part of limits.Limiter that a Report reads.
 type Limiter interface {
-	billing.DatedLimiter
+	billing.Limiter
 	CountsOf(month billing.Month) billing.Counts
 }
 

@@ -1,0 +1,73 @@
+package books
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/billing"
+	"github.com/meshgw/meshgw/quota/ledger"
+)
+
+// OpenStored writes opening balances into the ledger of a data directory that no node is running on. records are the
+// monthly counts of a release up to 0.9.0, and resets has the ID of each key's last reset. Each key is raised to its
+// largest record. If a file of the ledger is damaged, OpenStored writes nothing, because it cannot
+// know which requests the ledger has.
+func OpenStored(dir saved.Dir, records []quota.Record, resets map[quota.Key]int64) error {
+	b := New(func() time.Time { return time.Time{} }) // no month expires, so a wrong clock loses nothing
+	noter := &DamageNoter{Dir: dir}
+	file := saved.NewFile(saved.Content{Name: snapshotFile, Snapshot: b.snapshot, Restore: b.restore})
+	if err := file.Open(saved.Node{Dir: noter}); err != nil {
+		return err
+	}
+	journal, err := dir.Read(journalFile)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", journalFile, err)
+	}
+	isDamaged := noter.IsDamaged || readJournal(journal, b.restore) != nil
+	if isDamaged {
+		return nil
+	}
+	changes := b.ledger.Changes()
+	b.ledger.Open(b.largest(records, resets))
+	if b.ledger.Changes() == changes {
+		return nil
+	}
+	return file.Save() // the journal adds nothing to this snapshot
+}
+
+// largest returns each key's largest record, by month.
+func (b *Books) largest(records []quota.Record, resets map[quota.Key]int64) map[billing.Month][]ledger.Entry {
+	type run struct {
+		node        uint64
+		incarnation uint32
+	}
+	// Homes of 0.9.0 wrote records only while the ledger awaited an opening. Once that is written, it replaces them.
+	isReplaced := map[run]bool{}
+	for _, p := range b.ledger.Processes() {
+		isReplaced[run{p.Node, p.Incarnation}] = !b.ledger.AwaitsOpening()
+	}
+	byKey := map[quota.Key]quota.Record{}
+	for _, r := range records {
+		if !isReplaced[run{uint64(r.Home), r.Incarnation}] && r.Taken > byKey[r.Key].Taken {
+			byKey[r.Key] = r
+		}
+	}
+	totals := map[billing.Month][]ledger.Entry{}
+	for k, r := range byKey {
+		month := MonthOf(k, r.At)
+		slot := ledger.Slot{Key: uint64(k), Reset: resets[k]}
+		totals[month] = append(totals[month], ledger.Entry{Slot: slot, Limit: r.Limit, Amount: r.Taken})
+	}
+	return totals
+}
+
+// DamageNoter is a directory that only notes a damaged file. The node sets the file aside when it loads it.
+type DamageNoter struct {
+	saved.Dir
+	IsDamaged bool
+}
+
+// SetAside implements saved.Dir.
+func (d *DamageNoter) SetAside(string, error) { d.IsDamaged = true }
