@@ -1,10 +1,6 @@
 package node
 
 import (
-	"context"
-	"net/http"
-
-	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/members/roster"
 )
 
@@ -32,30 +28,3 @@ func (n *Node) Undrain() {
 // SetWeight changes this node's capacity relative to others until it restarts. It returns an
 // *api.Problem if weight is not between 1 and 65535.
 func (n *Node) SetWeight(weight int) error { return n.availability.SetWeight(weight) }
-
-// Rotate drains or undrains a node of the mesh and returns its new state. Errors for the user
-// are of type *api.Problem.
-func (n *Node) Rotate(ctx context.Context, name string, drain bool, by string) (api.Node, error) {
-	return n.rotate(ctx, name, roster.DrainRequest{Drain: drain, By: by})
-}
-
-// KeepDrained implements admin.DrainKeeper.
-func (n *Node) KeepDrained(ctx context.Context, name, by string) (api.Node, error) {
-	return n.rotate(ctx, name, roster.DrainRequest{Drain: true, Keep: true, By: by})
-}
-
-func (n *Node) rotate(ctx context.Context, name string, ask roster.DrainRequest) (api.Node, error) {
-	if name == n.self.Config.Node.Name {
-		if err := n.availability.Rotate(ask); err != nil {
-			return api.Node{}, api.NewProblem(http.StatusConflict, "%s: %v", name, err)
-		}
-		return n.Status().Node, nil
-	}
-	report, isKept, err := n.availability.RequestRotation(ctx, name, ask)
-	if err != nil {
-		return api.Node{}, err
-	}
-	node := apiNode(report)
-	node.DrainKept = isKept
-	return node, nil
-}

@@ -43,7 +43,7 @@ func TestEveryCallIsServedExactlyInTheDataStatesThatItNeeds(t *testing.T) {
 				t.Error("the node is ready")
 			}
 			n.admin.mu.Lock()
-			patterns := slices.DeleteFunc(slices.Clone(n.admin.server.Patterns()), func(p string) bool { return p == "/" })
+			patterns := servedPatterns(n)
 			n.admin.mu.Unlock()
 			if len(patterns) < len(needs) {
 				t.Errorf("%s has %d calls, but the node serves only %d", needsFile, len(needs), len(patterns))

@@ -16,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/internal/telemetry/limitwaits"
+	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/node/members/reach"
@@ -151,7 +152,7 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	f.TenantClashes = n.tenants.Clashes(maxFailures)
 	f.UnservedTenants = n.tenants.Unserved(n.routes.Table(), maxFailures)
 	f.Unverified = unverified(n.routes.Table())
-	f.Keys, f.Sealed = n.keys.keyUsage(n.self.Now().UTC())
+	f.Keys, f.Sealed = n.keys.Usage(n.self.Now().UTC())
 	f.Started = n.self.Started.UTC()
 	f.Unfinished = unfinished
 	if e := n.enrollment; e != nil {
@@ -437,7 +438,7 @@ func certificateFingerprint(c *x509.Certificate) string {
 func certificateOf(use string, c *x509.Certificate) doctor.Certificate {
 	return doctor.Certificate{
 		Use:         use,
-		Names:       cmp.Or(strings.Join(namesIn(c), ", "), c.Subject.CommonName, "no name"),
+		Names:       cmp.Or(strings.Join(certificates.NamesIn(c), ", "), c.Subject.CommonName, "no name"),
 		Fingerprint: certificateFingerprint(c),
 		From:        c.NotBefore,
 		Until:       c.NotAfter,

@@ -19,8 +19,6 @@ const (
 // unfinishedWork keeps operations that were started and not completed.
 type unfinishedWork struct {
 	failedReload atomic.Pointer[[]string] // files that the last reload could not read, and why
-	// manyKeys is the time since which there has been more than one gossip key.
-	manyKeys atomic.Pointer[time.Time]
 
 	restartFor  atomic.Pointer[[]string] // keys of settings whose new values wait for a restart
 	badSettings atomic.Pointer[[]string] // mistakes in the settings, as of the last reload
@@ -41,9 +39,7 @@ func (n *Node) unfinished() doctor.Unfinished {
 	}
 	u.DrainedSince, u.DrainedBy = n.rotation.Drained()
 	u.DrainKept = n.rotation.IsKept()
-	if since := l.manyKeys.Load(); since != nil {
-		u.ManyKeys = *since
-	}
+	u.ManyKeys = n.keys.ManySince()
 	u.InitialKeyring = n.initialKeyringProblem()
 	u.OtherMeshes = n.record.Refusals()
 	if !n.startup.IsOutdated() { // an outdated node is reported as not ready
@@ -106,14 +102,4 @@ func errorLines(err error) *[]string {
 		return new([]string)
 	}
 	return new(strings.Split(err.Error(), "\n"))
-}
-
-// recordKeyCount keeps since when there are several gossip keys.
-func (l *unfinishedWork) recordKeyCount(count int, now time.Time) {
-	switch since := l.manyKeys.Load(); {
-	case count < 2:
-		l.manyKeys.Store(nil)
-	case since == nil:
-		l.manyKeys.Store(&now)
-	}
 }

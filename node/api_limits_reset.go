@@ -8,6 +8,8 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/quota"
@@ -115,4 +117,25 @@ func (n *Node) findListedKey(ctx context.Context, limit, hash string) (quota.Key
 		"limit %s has no active key with that hash; name the client by its subject instead",
 		limit,
 	)
+}
+
+// Calls returns the rows of this part in the table of admin calls.
+func (n *Node) limitCalls() []admincalls.Call {
+	return admincalls.Group("Status", []admincalls.Call{
+		{
+			Pattern: "POST /v1/limits/reset", ID: "resetLimit", Roles: admincalls.Write,
+			Needs: datastate.Damaged,
+			About: "Give one client its whole quota of a rate or a cost again, on all nodes.",
+			Body:  api.LimitResetRequest{}, Result: api.LimitReset{},
+			Statuses: admincalls.Statuses{
+				404: "There is no such limit, tenant or active key.",
+				409: "A member runs a version that cannot reset quotas.",
+				422: "The limit has no rate, or the client does not fit the limit's key.",
+				507: admincalls.DiskFull,
+			},
+			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.LimitResetRequest) (any, error) {
+				return n.ResetLimit(r.Context(), ask, r.Caller.Name)
+			}),
+		},
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/node/members"
 )
 
 // upstreamSummary is the response to a Serf query if the whole upstream does not fit. It has
@@ -94,7 +95,7 @@ func (n *Node) healthAnswer(upstream string) any {
 func (n *Node) queries() map[string]func([]byte) []byte {
 	return map[string]func([]byte) []byte{
 		"meshgw-version": func([]byte) []byte { return queryAnswer(n.versionAnswer()) },
-		"meshgw-load":    func([]byte) []byte { return queryAnswer(apiLoad(n.report.Load())) },
+		"meshgw-load":    func([]byte) []byte { return queryAnswer(members.DescribeLoad(n.report.Load())) },
 		"meshgw-health":  func(upstream []byte) []byte { return queryAnswer(n.healthAnswer(string(upstream))) },
 	}
 }

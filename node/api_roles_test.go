@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/node/settings"
 )
 
 func TestEveryCallAnswersEveryRoleAsInRelease070(t *testing.T) {
@@ -34,7 +36,7 @@ func TestEveryCallAnswersEveryRoleAsInRelease070(t *testing.T) {
 }
 
 // startWithRoles starts a node with a token for each role, and returns the URL of its admin port.
-func startWithRoles(t *testing.T, roles []string) string {
+func startWithRoles(t *testing.T, roles []string, changes ...func(*settings.Config)) string {
 	t.Helper()
 	var tokens []byte
 	for _, role := range roles {
@@ -44,6 +46,9 @@ func startWithRoles(t *testing.T, roles []string) string {
 	cfg.AdminTokensFile = filepath.Join(t.TempDir(), "tokens")
 	if err := os.WriteFile(cfg.AdminTokensFile, tokens, 0o600); err != nil {
 		t.Fatal(err)
+	}
+	for _, change := range changes {
+		change(&cfg)
 	}
 	n := New(cfg, "test", noLog())
 	ctx, cancel := context.WithCancel(context.Background())

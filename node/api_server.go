@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/meshgw/meshgw/node/admin"
+	"github.com/meshgw/meshgw/node/routes/meshroutes"
 	"github.com/meshgw/meshgw/node/settings"
 )
 
@@ -19,6 +20,12 @@ type adminPort struct {
 	mu     sync.Mutex // guards the rest
 	tokens admin.Tokens
 	server *admin.Server // nil until it serves
+}
+
+// adminRoutes implements admin.Routes.
+type adminRoutes struct {
+	meshroutes.Routes
+	confirmer
 }
 
 // serve serves the API of n until ctx ends.

@@ -36,14 +36,6 @@ func (n *Node) sources() (all []api.Source) {
 	return all
 }
 
-// RenewEndpointSets restarts the lifetime of the endpoint sets that source has written to this node.
-func (n *Node) RenewEndpointSets(source string) api.RenewedEndpointSets { return n.sets.Renew(source) }
-
-// RemoveEndpointSetIn implements admin.EndpointSetRemover.
-func (n *Node) RemoveEndpointSetIn(name, region, source string) (api.EndpointSet, error) {
-	return n.sets.RemoveEndpointSetIn(name, region, source)
-}
-
 // AwaitsRoutes returns why this node does not have the route table of its mesh yet, or "" if it is not waiting for it.
 func (n *Node) AwaitsRoutes() string {
 	if !n.startup.AwaitsRoutes() {

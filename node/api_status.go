@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"strings"
-	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/version"
@@ -21,7 +20,7 @@ func (n *Node) Status() api.Status {
 func (n *Node) statusWithoutUpstreams() api.Status {
 	table := n.routes.Table()
 	s := api.Status{
-		Node:     apiNode(n.report.State()),
+		Node:     members.DescribeNode(n.report.State()),
 		Commit:   version.Commit(),
 		Listen:   n.addresses.All(),
 		Members:  []api.Member{},
@@ -42,7 +41,7 @@ func (n *Node) statusWithoutUpstreams() api.Status {
 		Certificates: n.automatic.status(),
 		DNS:          n.dns.status(),
 		Sources:      n.sources(),
-		Load:         apiLoad(n.report.Load()),
+		Load:         members.DescribeLoad(n.report.Load()),
 		RestartFor:   loaded(&n.unfinishedWork.restartFor),
 		Features:     n.features.status(),
 	}
@@ -60,25 +59,9 @@ func (n *Node) statusWithoutUpstreams() api.Status {
 	}
 	s.Problems = append(s.Problems, n.features.problems()...)
 	for _, v := range n.members.All() {
-		s.Members = append(s.Members, apiMember(v))
+		s.Members = append(s.Members, members.Describe(v))
 	}
 	return s
-}
-
-func apiMember(v members.Info) api.Member {
-	return api.Member{
-		Name:          v.Member.Name,
-		Address:       v.Member.Addr,
-		Region:        cmp.Or(v.Report.Region, v.Member.Region),
-		Weight:        v.Report.Weight,
-		Status:        v.Member.Status,
-		RTTMillis:     millis(v.Member.RTT),
-		RoutesVersion: v.Report.Routes.Version,
-		RoutesDigest:  v.Report.Routes.Digest,
-		Load:          apiLoad(v.Report.Load),
-		Plain:         !v.Member.Node,
-		FailedAt:      v.Member.Failed,
-	}
 }
 
 // joinProblems returns why this node waits for the routes of the mesh or, if it has routes, which
@@ -100,47 +83,21 @@ func (n *Node) joinProblems() (all []string) {
 func (n *Node) Mesh() api.Mesh {
 	m := api.Mesh{Node: n.self.Config.Node.Name, Isolated: n.mesh.Isolated(), Members: []api.MeshNode{}}
 	for _, v := range n.members.All() {
-		node := apiNode(*v.Report)
+		node := members.DescribeNode(*v.Report)
 		node.Name = v.Member.Name
 		node.Region = cmp.Or(node.Region, v.Member.Region)
 		m.Members = append(m.Members, api.MeshNode{
 			Node:      node,
 			Address:   v.Member.Addr,
 			Status:    v.Member.Status,
-			RTTMillis: millis(v.Member.RTT),
+			RTTMillis: members.RTTMillis(v.Member.RTT),
 			Listen:    apiListen(v.Report.Listen),
 			Listeners: strings.FieldsFunc(v.Report.Listeners, func(r rune) bool { return r == ',' }),
-			Load:      apiLoad(v.Report.Load),
+			Load:      members.DescribeLoad(v.Report.Load),
 			Routes:    api.RoutesVersion{Version: v.Report.Routes.Version, Digest: v.Report.Routes.Digest},
 		})
 	}
 	return m
-}
-
-func apiNode(r roster.Report) api.Node {
-	node := api.Node{
-		Name:    r.Name,
-		Region:  r.Region,
-		Zone:    r.Zone,
-		Weight:  r.Weight,
-		Version: r.Build,
-		State:   string(r.Phase),
-	}
-	if r.StartedAt > 0 {
-		node.StartedAt = time.UnixMilli(r.StartedAt).UTC()
-	}
-	return node
-}
-
-func apiLoad(l roster.Load) api.Load {
-	return api.Load{CPU: l.CPU, Inflight: l.Inflight, RPS: l.RequestsPerSecond}
-}
-
-func millis(d time.Duration) *float64 {
-	if d == 0 {
-		return nil
-	}
-	return new(inMilliseconds(d))
 }
 
 func apiListen(l roster.Listen) api.Listen {

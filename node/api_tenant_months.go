@@ -18,6 +18,25 @@ import (
 func (n *Node) billingCalls() []admincalls.Call {
 	return admincalls.Group("Stored tenants", []admincalls.Call{
 		{
+			Pattern: "GET /v1/tenants/{name}/usage", ID: "getTenantUsage",
+			Roles: admincalls.Readers | admincalls.Tenants,
+			Needs: datastate.Damaged,
+			About: "Get what a stored tenant, or a tenant of the route table, has used of its quotas.",
+			Params: []admincalls.Param{
+				admincalls.Path("name", "The name of the tenant."),
+				admincalls.Text("month", "Selects the monthly quotas of the period whose last day is in this month, "+
+					"such as `2027-01`."),
+			},
+			Result:   api.TenantUsage{},
+			Statuses: admincalls.Statuses{404: "There is no such tenant, or the mesh does not keep that month."},
+			Handle: func(r *admincalls.Request) (any, error) {
+				if r.Query.Has("month") {
+					return n.TenantUsageIn(r.PathValue("name"), r.Query.Text("month"))
+				}
+				return n.TenantUsage(r.Context(), r.PathValue("name"))
+			},
+		},
+		{
 			Pattern: "GET /v1/tenant-usage", ID: "listTenantUsage",
 			Roles: admincalls.Readers | admincalls.Tenants,
 			Needs: datastate.Damaged,

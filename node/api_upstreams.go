@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"context"
 	"iter"
 	"net/netip"
 	"slices"
@@ -12,15 +11,9 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/node/doctor"
-
 	"github.com/meshgw/meshgw/node/regions"
 	"github.com/meshgw/meshgw/routetable"
 )
-
-// EndpointTraffic implements admin.EndpointTrafficReports.
-func (n *Node) EndpointTraffic(ctx context.Context, mesh bool, upstreams []string) (api.EndpointTraffic, error) {
-	return n.endpointTraffic.EndpointTraffic(ctx, mesh, upstreams)
-}
 
 // upstreams returns the upstreams of the data plane with their endpoints, and what the live
 // nodes report about each.

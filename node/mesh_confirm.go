@@ -54,7 +54,7 @@ func (n *Node) serveConfirmRoutes(request []byte) ([]byte, error) {
 	return nil, n.routes.Flush()
 }
 
-// confirmer implements admincalls.Confirmer.
+// confirmer waits until other nodes have saved a change.
 type confirmer struct{ n *Node }
 
 func (c confirmer) ConfirmRoutes(ctx context.Context, node string, version uint64) error {

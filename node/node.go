@@ -14,7 +14,6 @@ import (
 	"github.com/meshgw/meshgw/internal/state/rotating"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/internal/telemetry/logs"
-	"github.com/meshgw/meshgw/node/admin"
 	"github.com/meshgw/meshgw/node/availability"
 	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/bans"
@@ -104,31 +103,21 @@ type Node struct {
 
 	// Only the admin API needs the remaining fields.
 
-	adminBans
-	adminEndpointSets
-	adminSecrets
-	adminTenants
 	trafficReports
 	endpointTraffic *traffic.EndpointReports
-	keys            *gossipKeys
+	keys            *members.Keys
 	unfinishedWork  unfinishedWork
 	findings        findingHistory
 	reloadMu        sync.Mutex             // held during a reload
 	replacer        *certificates.Replacer // nil = no name gets a certificate by ACME
 }
 
-// Parts of the admin API that other packages implement. Their names are not exported, so that Node
-// gets their methods but no exported fields.
-type (
-	adminBans         = admin.Bans
-	adminEndpointSets = admin.EndpointSets
-	adminSecrets      = admin.Secrets
-	adminTenants      = admin.Tenants
-	trafficReports    interface {
-		Traffic(ctx context.Context, mesh bool) api.Traffic
-		admin.TrafficReports
-	}
-)
+// trafficReports gives Node the traffic methods of admin.Node without an exported field.
+type trafficReports interface {
+	Traffic(ctx context.Context, mesh bool) api.Traffic
+	BusiestTraffic(ctx context.Context) api.Traffic
+	TrafficHistory(ctx context.Context, o api.TrafficHistoryOptions) (api.TrafficHistory, error)
+}
 
 // New returns a node with the given configuration. build is its version. Run opens files and
 // ports.
@@ -160,7 +149,7 @@ func (n *Node) Run(ctx context.Context) error {
 		return err
 	}
 	loops := []func(context.Context){
-		func(ctx context.Context) { n.keys.saveKeyUsage(ctx, n.self.Now) },
+		func(ctx context.Context) { n.keys.SaveUsage(ctx, n.self.Now) },
 		func(ctx context.Context) { n.findings.run(ctx, n.self.Dir, n.diagnoseSelf) },
 		n.endpointTraffic.Run,
 		n.watchInitialKeyring,
@@ -177,19 +166,15 @@ func (n *Node) Run(ctx context.Context) error {
 
 // createAPIParts creates the parts that only the admin API needs.
 func (n *Node) createAPIParts() {
-	n.keys = &gossipKeys{
-		keyring: n.mesh.Mesh,
-		call:    n.calls.callAll,
-		store:   n.self.Dir,
-		events:  n.self.Log,
-		work:    &n.unfinishedWork,
-		failed:  n.failedInGossip,
-		missing: n.members.MissingPeers,
+	n.keys = &members.Keys{
+		Mesh:    n.mesh.Mesh,
+		CallAll: n.calls.callAll,
+		Dir:     n.self.Dir,
+		Log:     n.self.Log,
+		Reseal:  n.states.Reseal,
+		Failed:  n.FailedMembers().InGossip,
+		Missing: n.members.MissingPeers,
 	}
-	n.adminBans = n.bans
-	n.adminEndpointSets = n.sets
-	n.adminSecrets = n.secrets
-	n.adminTenants = n.tenants
 	n.trafficReports = n.observability.reports
 	n.endpointTraffic = traffic.NewEndpointReports(traffic.EndpointConfig{
 		Endpoints: n.plane.EachEndpoint,
@@ -204,9 +189,9 @@ func (n *Node) services() map[string]gossip.Service {
 	return map[string]gossip.Service{
 		meshroutes.CheckService:       func(q []byte) ([]byte, error) { return n.routes.ServeCheck(q) },
 		meshroutes.ExplainService:     func(q []byte) ([]byte, error) { return n.routes.ServeExplain(q) },
-		requestService:                n.serveRequest,
+		traffic.TraceService:          func(q []byte) ([]byte, error) { return n.requestLister().ServeTrace(q) },
 		traffic.RequestService:        func(q []byte) ([]byte, error) { return n.requestLister().Serve(q) },
-		keysService:                   n.serveKeys,
+		members.KeysService:           func(q []byte) ([]byte, error) { return n.keys.Serve(q) },
 		availability.KeptDrainService: func(q []byte) ([]byte, error) { return n.rotation.ServeKeptDrain(q) },
 		factsService:                  func([]byte) ([]byte, error) { return json.Marshal(n.reportedFacts()) },
 		eventsService:                 n.serveEvents,
@@ -214,7 +199,7 @@ func (n *Node) services() map[string]gossip.Service {
 		endpointService:               n.serveEndpoint,
 		acmeService:                   func(q []byte) ([]byte, error) { return n.automatic.serveChallenge(q) },
 
-		failedMembersService: func([]byte) ([]byte, error) { return json.Marshal(n.ownFailedMembers()) },
+		members.FailedService: func([]byte) ([]byte, error) { return json.Marshal(n.FailedMembers().Own()) },
 
 		books.Service:          func(q []byte) ([]byte, error) { return n.limitState.Books().Serve(q) },
 		tenantUsageService:     n.serveTenantUsage,
@@ -223,8 +208,8 @@ func (n *Node) services() map[string]gossip.Service {
 		confirmBanService:      func(q []byte) ([]byte, error) { return n.bans.ServeConfirm(q) },
 		confirmRoutesService:   n.serveConfirmRoutes,
 
-		removeKeyService: n.serveRemoveKey,
-		challengeService: func(q []byte) ([]byte, error) { return n.dns.serveChallenges(q) },
+		members.RemoveKeyService: func(q []byte) ([]byte, error) { return n.keys.ServeRemove(q) },
+		challengeService:         func(q []byte) ([]byte, error) { return n.dns.serveChallenges(q) },
 
 		traffic.Service:         func(q []byte) ([]byte, error) { return n.observability.reports.Serve(q) },
 		traffic.HistoryService:  func(q []byte) ([]byte, error) { return n.observability.reports.ServeHistory(q) },

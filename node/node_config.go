@@ -18,7 +18,7 @@ func (n *Node) gossipConfig(
 ) gossip.Config {
 	c := n.self.Config.Gossip
 	// Without this file, the keys seem to be newer than they are.
-	encrypted, _ := datadir.ReadJSON[map[string]uint64](n.self.Dir, keyUsageFile)
+	encrypted, _ := datadir.ReadJSON[map[string]uint64](n.self.Dir, members.KeyUsageFile)
 	var secure *gossip.StreamTLS
 	if n.meshTLS.Enabled() {
 		secure = &gossip.StreamTLS{

@@ -51,10 +51,10 @@ func TestOpenAPIDescribesExactlyTheRoutesOfTheAdminPort(t *testing.T) {
 	n, _ := startForOpenAPI(t, "a")
 	described := readDescription(t, n.addresses.All().Admin).described()
 	n.admin.mu.Lock()
-	served := n.admin.server.Patterns()
+	served := servedPatterns(n)
 	n.admin.mu.Unlock()
 	for _, pattern := range served {
-		isForPeople := slices.Contains([]string{"/", "GET /{$}", "GET /ui/"}, pattern) || strings.HasPrefix(pattern, "GET /debug/pprof/")
+		isForPeople := slices.Contains([]string{"GET /{$}", "GET /ui/"}, pattern) || strings.HasPrefix(pattern, "GET /debug/pprof/")
 		if !isForPeople && !slices.Contains(described, pattern) {
 			t.Errorf("%s is not described. Give its row a group, and run: go test ./node/admin/openapi -update", pattern)
 		}

@@ -1,7 +1,7 @@
 // Package admincalls defines the rows of the table of admin calls, and parses their queries. A row is all that the
 // router, the check of roles, the client's list of releases and the OpenAPI description know about a call.
 //
-// Package admin has the rows of its exported interfaces. Features and the parts of a node contribute their own.
+// Each feature and each part of a node has the rows for its own data. Package admin adds its rows and serves them all.
 package admincalls
 
 import (
@@ -35,7 +35,7 @@ type Call struct {
 	ETag         bool   // The response has the ETag of the route table.
 	Statuses     Statuses
 
-	Handle Handler // It is nil if the node does not support the call.
+	Handle Handler
 }
 
 // Statuses explains the statuses other than 200 that are specific to a call.
@@ -97,6 +97,9 @@ type Request struct {
 	Caller api.Caller
 	Query  Query
 	Decode func(into any) error // Reads the JSON of the body, and rejects unknown fields.
+
+	// DecodeOptional is like Decode, but treats a blank body as an empty object.
+	DecodeOptional func(into any) error
 }
 
 // Source returns the name of the caller's token if it has the role source, and otherwise "".
@@ -105,6 +108,11 @@ func (r *Request) Source() string {
 		return ""
 	}
 	return r.Caller.Name[:strings.LastIndexByte(r.Caller.Name, '@')]
+}
+
+// Show returns a handler that responds with the result of get.
+func Show[Result any](get func() Result) Handler {
+	return func(*Request) (any, error) { return get(), nil }
 }
 
 // WithBody returns a handler that decodes the body for handle.
@@ -118,16 +126,16 @@ func WithBody[Ask, Result any](handle func(r *Request, ask Ask) (Result, error))
 	}
 }
 
-// WithDecoder returns the handler for a function with the signature of admin.FeatureHandler.
+// WithDecoder returns the handler for a function that decodes the body itself. caller is NAME@ADDRESS.
 func WithDecoder(handle func(r *http.Request, caller string, decode func(into any) error) (any, error)) Handler {
 	return func(r *Request) (any, error) { return handle(r.Request, r.Caller.Name, r.Decode) }
 }
 
-// Invoke makes the call without a server, and so without a check of roles. It is an admin.FeatureHandler.
+// Invoke makes the call without a server, and so without a check of roles.
 func (c Call) Invoke(r *http.Request, caller string, decode func(into any) error) (any, error) {
 	query, err := c.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return nil, err
 	}
-	return c.Handle(&Request{Request: r, Caller: api.Caller{Name: caller}, Query: query, Decode: decode})
+	return c.Handle(&Request{Request: r, Caller: api.Caller{Name: caller}, Query: query, Decode: decode, DecodeOptional: decode})
 }

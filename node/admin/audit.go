@@ -48,3 +48,5 @@ func (w *statusWriter) WriteHeader(status int) {
 
 // Unwrap implements the interface that http.ResponseController uses.
 func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+const renewSetsPath = "/v1/endpoint-sets/renew"

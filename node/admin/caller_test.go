@@ -12,6 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/node/admin"
 )
 
@@ -39,9 +40,12 @@ func TestCallersLearnWhatTheyMayDo(t *testing.T) {
 // cachingNode has the endpoint for purges, and another endpoint of a feature.
 type cachingNode struct{ *node }
 
-func (cachingNode) FeatureAPI() map[string]admin.FeatureHandler {
-	accept := func(*http.Request, string, func(any) error) (any, error) { return struct{}{}, nil }
-	return map[string]admin.FeatureHandler{"POST /v1/features/cache/purge": accept, "POST /v1/features/maintenance/on": accept}
+func (cachingNode) AdminCalls() []admincalls.Call {
+	accept := admincalls.Show(func() struct{} { return struct{}{} })
+	return []admincalls.Call{
+		{Pattern: "POST /v1/features/cache/purge", Roles: admincalls.Write | admincalls.Purge, Handle: accept},
+		{Pattern: "POST /v1/features/maintenance/on", Roles: admincalls.Write, Handle: accept},
+	}
 }
 
 func TestAPurgeTokenCanOnlyPurge(t *testing.T) {

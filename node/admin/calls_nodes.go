@@ -10,13 +10,6 @@ import (
 )
 
 func (s *Server) nodeCalls() []admincalls.Call {
-	const unknown = "The mesh has no such node."
-	name := []admincalls.Param{admincalls.Path("name", "The name of the node.")}
-	remote := admincalls.Statuses{
-		404: unknown,
-		409: "The node is unreachable.",
-		504: "The node did not react within 10 seconds.",
-	}
 	return admincalls.Group("Nodes", []admincalls.Call{
 		{
 			Pattern: "POST /v1/drain", ID: "drain", Roles: admincalls.Write,
@@ -31,59 +24,6 @@ func (s *Server) nodeCalls() []admincalls.Call {
 			About:  "Put this node back into rotation.",
 			Result: api.Node{},
 			Handle: s.changeNode(func() error { s.node.Undrain(); return nil }),
-		},
-		{
-			Pattern: "POST /v1/nodes/{name}/drain", ID: "drainNode", Roles: admincalls.Write,
-			Needs:    datastate.Any,
-			About:    "Take the named node out of rotation.",
-			Params:   name,
-			Result:   api.Node{},
-			Statuses: remote,
-			Handle:   s.rotate(true),
-		},
-		{
-			Pattern: "POST /v1/nodes/{name}/keep-drained", ID: "keepNodeDrained",
-			Roles:    admincalls.Write,
-			Needs:    datastate.Any,
-			About:    "Take the named node out of rotation until it is undrained, even if it restarts.",
-			Params:   name,
-			Result:   api.Node{},
-			Statuses: remote,
-			Handle:   s.keepDrained,
-		},
-		{
-			Pattern: "POST /v1/nodes/{name}/undrain", ID: "undrainNode", Roles: admincalls.Write,
-			Needs:    datastate.Any,
-			About:    "Put the named node back into rotation.",
-			Params:   name,
-			Result:   api.Node{},
-			Statuses: remote,
-			Handle:   s.rotate(false),
-		},
-		{
-			Pattern: "GET /v1/mesh/failed", ID: "listFailedMembers", Roles: admincalls.Readers,
-			Needs: datastate.Any,
-			About: "List the failed members. The node also asks the other nodes, which know the members that failed " +
-				"before it joined.",
-			Result: []api.Member{},
-			Handle: on(s.node, func(n FailedMemberLister, r *request) (any, error) {
-				return n.FailedMembers(r.Context()), nil
-			}),
-		},
-		{
-			Pattern: "POST /v1/nodes/{name}/remove", ID: "removeNode", Roles: admincalls.Write,
-			Needs:  datastate.Any,
-			About:  "Remove a node that has failed or left from the mesh.",
-			Params: name,
-			Result: api.Member{},
-			Statuses: admincalls.Statuses{
-				404: unknown,
-				409: "The node is alive.",
-				503: "The removal may not have reached the other nodes.",
-			},
-			Handle: on(s.node, func(n MemberRemover, r *request) (any, error) {
-				return n.RemoveMember(r.PathValue("name"))
-			}),
 		},
 		{
 			Pattern: "POST /v1/reload", ID: "reload", Roles: admincalls.Write,

@@ -40,7 +40,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			About: "Get the current route table as `GET /v1/routes` does, and also the controllers that own its " +
 				"objects, in `owners`. Applying the response restores both.",
 			Result: routetable.Spec{},
-			Handle: on(s.routes, backup),
+			Handle: s.backup,
 		},
 		{
 			Pattern: "POST /v1/routes", ID: "applyRoutes", Roles: admincalls.Write | admincalls.Source,
@@ -76,7 +76,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Query:  changeRules,
 			Body:   routetable.Spec{}, Result: api.RoutesCheck{},
 			Statuses: admincalls.Statuses{412: changed, 422: invalid},
-			Handle:   on(s.routes, s.checkMesh),
+			Handle:   s.checkMesh,
 		},
 		s.routesWaitCall(),
 		{
@@ -84,7 +84,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Needs:  datastate.Any,
 			About:  "List the routes with their hosts, conditions and actions.",
 			Result: []api.RouteSummary{},
-			Handle: show(s.routes, RouteLister.ListRoutes),
+			Handle: func(*request) (any, error) { return s.routes.ListRoutes(), nil },
 		},
 		{
 			Pattern: "POST /v1/routes/delete", ID: "deleteRoute", Roles: admincalls.Write,
@@ -99,7 +99,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 				412: changed,
 				507: admincalls.DiskFull,
 			},
-			Handle: on(s.routes, s.deleteRoute),
+			Handle: s.deleteRoute,
 		},
 		{
 			Pattern: "GET /v1/routes/history", ID: "listRouteChanges", Roles: admincalls.Readers,
@@ -117,9 +117,9 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Query:  changeRules,
 			Body:   admincalls.VersionRequest{}, OptionalBody: true, Result: api.Applied{}, ETag: true,
 			Statuses: admincalls.Statuses{404: unknown, 409: ambiguous, 412: changed, 507: admincalls.DiskFull},
-			Handle: on(s.routes, func(t Routes, r *request) (any, error) {
-				return s.takeBack(r, "rollback", t.Rollback)
-			}),
+			Handle: func(r *request) (any, error) {
+				return s.takeBack(r, "rollback", s.routes.Rollback)
+			},
 		},
 		{
 			Pattern: "POST /v1/routes/undo", ID: "undoRouteChange", Roles: admincalls.Write,
@@ -134,9 +134,9 @@ func (s *Server) routeCalls() []admincalls.Call {
 				412: changed,
 				507: admincalls.DiskFull,
 			},
-			Handle: on(s.routes, func(t RouteUndoer, r *request) (any, error) {
-				return s.takeBack(r, "undo", t.Undo)
-			}),
+			Handle: func(r *request) (any, error) {
+				return s.takeBack(r, "undo", s.routes.Undo)
+			},
 		},
 		{
 			Pattern: "POST /v1/routes/retry", ID: "retryRoutes", Roles: admincalls.Write,
@@ -144,7 +144,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			About:    "Serve the changes that this node quarantined after a crash.",
 			Result:   api.RoutesStatus{},
 			Statuses: admincalls.Statuses{409: "The node has no such changes."},
-			Handle:   on(s.routes, s.retry),
+			Handle:   s.retry,
 		},
 		{
 			Pattern: "GET /v1/routes/explain",

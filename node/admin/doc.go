@@ -5,5 +5,5 @@
 // every client needs a token. Otherwise only programs on the node's own machine are allowed.
 // broadcaster.go streams changes to open status pages, whose files are in the directory ui.
 //
-// The package reaches the node only through small interfaces, such as Node, Routes, Bans and Keys.
+// The package reaches the node only through the interfaces Node and Routes, all of whose methods are required.
 package admin

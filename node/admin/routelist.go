@@ -10,16 +10,9 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// RouteLister is implemented by Routes that can list their routes, and whose Apply supports
-// api.ApplyOptions.DeleteRoute.
-type RouteLister interface {
-	// ListRoutes returns the routes in service, ordered by name.
-	ListRoutes() []api.RouteSummary
-}
-
 // deleteRoute applies an empty route file together with the deletion. Trials, conditions and waiting therefore
 // work as they do for every other change.
-func (s *Server) deleteRoute(routes RouteLister, r *request) (any, error) {
+func (s *Server) deleteRoute(r *request) (any, error) {
 	names := r.Query.List("name")
 	if len(names) != 1 || !routetable.IsName(names[0]) {
 		return nil, api.NewProblem(http.StatusBadRequest, "expected the name of one route, as in ?name=orders")
@@ -38,7 +31,7 @@ func (s *Server) deleteRoute(routes RouteLister, r *request) (any, error) {
 		return s.applyOrTry(r, []byte("{}"), o)
 	})
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusUnprocessableEntity {
-		if missing := missingRoute(routes, names[0]); missing != nil {
+		if missing := missingRoute(s.routes, names[0]); missing != nil {
 			return nil, missing
 		}
 	}
@@ -46,7 +39,7 @@ func (s *Server) deleteRoute(routes RouteLister, r *request) (any, error) {
 }
 
 // missingRoute returns the error for a route that does not exist, or nil if it exists.
-func missingRoute(routes RouteLister, name string) error {
+func missingRoute(routes Routes, name string) error {
 	known := map[string]struct{}{}
 	for _, r := range routes.ListRoutes() {
 		known[r.Name] = struct{}{}

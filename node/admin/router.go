@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"net/http"
 	"strings"
 
@@ -10,22 +11,15 @@ import (
 
 // router finds the call for a request in the table.
 type router struct {
-	declared *http.ServeMux // has all calls, so that roles do not depend on what the node supports
-	served   *http.ServeMux
-	patterns []string // of served
+	mux   *http.ServeMux
+	calls []admincalls.Call
 }
 
-// newRouter returns the router of a table. data is nil if the node is always complete.
-func newRouter(calls []admincalls.Call, data admincalls.DataStateAwaiter) *router {
-	m := &router{declared: http.NewServeMux(), served: http.NewServeMux(), patterns: []string{"/"}}
-	m.served.HandleFunc("/", notFound(m.served))
+func newRouter(calls []admincalls.Call, node Node) *router {
+	m := &router{mux: http.NewServeMux(), calls: calls}
+	m.mux.HandleFunc("/", notFound(m.mux))
 	for _, call := range calls {
-		handler := &callHandler{call: call, data: data}
-		m.declared.Handle(call.Pattern, handler)
-		if call.Handle != nil {
-			m.served.Handle(call.Pattern, handler)
-			m.patterns = append(m.patterns, call.Pattern)
-		}
+		m.mux.Handle(call.Pattern, &callHandler{call: call, node: node})
 	}
 	return m
 }
@@ -55,7 +49,7 @@ func (m *router) authorize(who Token, r *http.Request) *api.Problem {
 
 // find returns the call with this method and the path of r. A path that the mux redirects has no call.
 func (m *router) find(method string, r *http.Request) (admincalls.Call, bool) {
-	h, _ := m.declared.Handler(&http.Request{Method: method, URL: r.URL, Host: r.Host})
+	h, _ := m.mux.Handler(&http.Request{Method: method, URL: r.URL, Host: r.Host})
 	if found, ok := h.(*callHandler); ok {
 		return found.call, true
 	}
@@ -82,7 +76,7 @@ func (m *router) rolesWithoutCall(r *http.Request) admincalls.Roles {
 // callHandler serves one call.
 type callHandler struct {
 	call admincalls.Call
-	data admincalls.DataStateAwaiter // may be nil
+	node Node
 }
 
 // ServeHTTP implements http.Handler.
@@ -98,10 +92,8 @@ func (h *callHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *callHandler) handle(w http.ResponseWriter, r *http.Request) (any, error) {
-	if h.data != nil {
-		if err := h.data.AwaitDataState(r.Context(), neededState(h.call, r)); err != nil {
-			return nil, err
-		}
+	if err := h.node.AwaitDataState(r.Context(), neededState(h.call, r)); err != nil {
+		return nil, err
 	}
 	if err := checkContentType(r); err != nil {
 		return nil, err
@@ -115,6 +107,13 @@ func (h *callHandler) handle(w http.ResponseWriter, r *http.Request) (any, error
 		doc, err := body(asked)
 		isOmitted := h.call.OptionalBody && len(doc) == 0
 		if err != nil || isOmitted {
+			return err
+		}
+		return decodeStrict(doc, into)
+	}
+	asked.DecodeOptional = func(into any) error {
+		doc, err := body(asked)
+		if err != nil || len(bytes.TrimSpace(doc)) == 0 {
 			return err
 		}
 		return decodeStrict(doc, into)

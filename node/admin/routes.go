@@ -27,15 +27,9 @@ func (s *Server) document(r *request) (any, error) {
 	return sendRouteFile(doc, asJSON), nil
 }
 
-// RouteExporter is implemented by Routes that can export the route table together with the owners of its objects.
-type RouteExporter interface {
-	// Backup is like Document for the current table, but also lists the controllers that own objects.
-	Backup(asJSON, hideSecrets bool) (doc []byte, err error)
-}
-
-func backup(routes RouteExporter, r *request) (any, error) {
+func (s *Server) backup(r *request) (any, error) {
 	asJSON := wantsJSON(r.Header.Get("Accept"))
-	doc, err := routes.Backup(asJSON, isRestricted(r))
+	doc, err := s.routes.Backup(asJSON, isRestricted(r))
 	if !asJSON { // JSON that is cut off is never valid
 		doc = routefile.MarkExport(doc)
 	}
@@ -68,28 +62,18 @@ func wantsJSON(accept string) bool {
 	return true
 }
 
-// RouteReviewer is implemented by Routes that can return the warnings about a route file.
-type RouteReviewer interface {
-	// Review is like Validate, but also returns the warnings. Of the options, only Restricted and Source count.
-	Review(doc []byte, o api.ApplyOptions) ([]api.Mistake, error)
-}
-
 func (s *Server) validate(r *request) (any, error) {
 	doc, done, err := s.readRouteFile(r)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	reviewer, ok := s.routes.(RouteReviewer)
-	if !ok {
-		return api.Validation{Valid: true}, s.viewFor(r).Validate(doc)
-	}
-	warnings, err := reviewer.Review(doc, api.ApplyOptions{Restricted: isRestricted(r), Source: r.Source()})
+	warnings, err := s.routes.Review(doc, api.ApplyOptions{Restricted: isRestricted(r), Source: r.Source()})
 	return api.Validation{Valid: true, Warnings: warnings}, err
 }
 
 // checkMesh asks the nodes about a change. Its query is that of apply.
-func (s *Server) checkMesh(routes RouteChecker, r *request) (any, error) {
+func (s *Server) checkMesh(r *request) (any, error) {
 	o, err := applyOptions(r)
 	if err != nil {
 		return nil, err
@@ -99,11 +83,11 @@ func (s *Server) checkMesh(routes RouteChecker, r *request) (any, error) {
 		return nil, err
 	}
 	defer done()
-	return routes.CheckMesh(r.Context(), doc, o)
+	return s.routes.CheckMesh(r.Context(), doc, o)
 }
 
-func (s *Server) retry(routes RouteRetrier, _ *request) (any, error) {
-	err := routes.Retry()
+func (s *Server) retry(_ *request) (any, error) {
+	err := s.routes.Retry()
 	return s.node.Status().Routes, err
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/admin"
 )
 
@@ -21,10 +22,10 @@ type slowValidator struct {
 	finish chan struct{}
 }
 
-func (v slowValidator) Validate(doc []byte) error {
+func (v slowValidator) Review(doc []byte, _ api.ApplyOptions) ([]api.Mistake, error) {
 	v.begun <- len(doc)
 	<-v.finish
-	return nil
+	return nil, nil
 }
 
 func TestLargeRouteFilesTakeTurns(t *testing.T) {

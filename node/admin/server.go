@@ -17,6 +17,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // Node is the node that the server shows and operates. Methods must be safe for
@@ -30,9 +31,6 @@ type Node interface {
 	// Traffic returns the client requests of this node or of the whole mesh. It may block, but returns when ctx
 	// ends.
 	Traffic(ctx context.Context, mesh bool) api.Traffic
-	// Request returns the records of a request on this node or in the whole mesh. It may block, but returns
-	// when ctx ends. Errors are *api.Problem, with status 404 if no node has a record.
-	Request(ctx context.Context, id string, mesh bool) (api.RequestTrace, error)
 	// EndpointUse returns the use of an endpoint by all nodes. It may block, but returns when ctx ends.
 	EndpointUse(ctx context.Context, url string) api.EndpointUse
 	// Events returns recent log lines of this node or of the whole mesh. It may block, but returns when ctx
@@ -50,8 +48,22 @@ type Node interface {
 	SetWeight(weight int) error
 	// SetClock shifts the wall clock of the node, for tests. Errors are *api.Problem.
 	SetClock(offset time.Duration) error
-	Bans
-	Keys
+	// BusiestTraffic is Traffic of the whole mesh. In a large mesh it leaves out the routes with
+	// few requests, so that it can be called every few seconds.
+	BusiestTraffic(ctx context.Context) api.Traffic
+	// TrafficHistory returns the requests of the last hour. It may block, but returns when ctx ends. Errors are
+	// *api.Problem.
+	TrafficHistory(ctx context.Context, o api.TrafficHistoryOptions) (api.TrafficHistory, error)
+	// Bans returns the active bans.
+	Bans() []api.Ban
+	// ServedCertificates returns the certificates of the HTTPS listeners.
+	ServedCertificates() []api.ServedCertificate
+
+	// AdminCalls returns the rows of the node's parts and features. New calls it once.
+	AdminCalls() []admincalls.Call
+	// AwaitDataState waits a few seconds at most for the node to reach a data state, and otherwise returns an
+	// *api.Problem. The router calls it before each admin call.
+	AwaitDataState(ctx context.Context, needed datastate.State) error
 }
 
 // Routes reads and changes the route table. It must be safe for concurrent use. Errors
@@ -61,8 +73,8 @@ type Routes interface {
 	// Document returns the route table as a route file, YAML or JSON. version is VERSION
 	// or VERSION@NODE; empty is the current table.
 	Document(version string, asJSON bool) (doc []byte, of api.RoutesVersion, err error)
-	// Validate checks a route file, YAML or JSON.
-	Validate(doc []byte) error
+	// Review checks a route file, YAML or JSON, and returns the warnings. Of the options, only Restricted and Source count.
+	Review(doc []byte, o api.ApplyOptions) ([]api.Mistake, error)
 	// Apply applies a route file. It ignores Wait and Timeout, which the server handles. With
 	// Strict it returns status 409 if a node could not serve all of it.
 	Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error)
@@ -74,27 +86,30 @@ type Routes interface {
 	Explain(r api.ExplainRequest) (api.Explanation, error)
 	// ExplainMesh calls Explain on all nodes. It may block, but returns when ctx ends.
 	ExplainMesh(ctx context.Context, r api.ExplainRequest) (api.MeshExplanation, error)
-}
 
-// RouteChecker is implemented by Routes that can ask the nodes of a mesh about a change.
-type RouteChecker interface {
+	// DocumentForReaders is Document without secrets. Apply restores them in what it returns.
+	DocumentForReaders(version string, asJSON bool) (doc []byte, of api.RoutesVersion, err error)
+	// HistoryForReaders is History without secrets.
+	HistoryForReaders() []api.Changeset
+
+	// Backup is like Document for the current table, but also lists the controllers that own objects.
+	Backup(asJSON, hideSecrets bool) (doc []byte, err error)
+	// ListRoutes returns the routes in service, ordered by name.
+	ListRoutes() []api.RouteSummary
 	// CheckMesh asks all nodes whether they could serve the table after Apply. It changes nothing. It may
 	// block, but returns when ctx ends.
 	CheckMesh(ctx context.Context, doc []byte, o api.ApplyOptions) (api.RoutesCheck, error)
-}
-
-// RouteRetrier is implemented by Routes that set changes aside which ended the process.
-type RouteRetrier interface {
-	// Retry serves these changes all the same. It returns an *api.Problem with status 409 if
+	// Retry serves the changes that were set aside because they ended the process.
+	// It returns an *api.Problem with status 409 if
 	// there are none.
 	Retry() error
-}
-
-// RouteUndoer is implemented by Routes that can take back a single version.
-type RouteUndoer interface {
 	// Undo takes back what a version changed, and keeps later edits. It returns an *api.Problem with
 	// status 409 if they changed the same objects.
 	Undo(ctx context.Context, version string, o api.ApplyOptions) (api.Applied, error)
+	// ConfirmRoutes returns nil once a node that serves a version of the route table has saved it.
+	ConfirmRoutes(ctx context.Context, node string, version uint64) error
+
+	Trials
 }
 
 const (
@@ -136,9 +151,8 @@ func New(node Node, routes Routes, tokens Tokens, open bool, metrics prometheus.
 	s.largeFile = make(chan struct{}, 1)
 	s.access.open = open
 	s.SetTokens(tokens)
-	data, _ := node.(admincalls.DataStateAwaiter)
-	s.router = newRouter(s.calls(metrics), data)
-	s.handler = harden(requireAuth(&s.access, s.router, log, audit(log, s.router.served)))
+	s.router = newRouter(s.calls(metrics), node)
+	s.handler = harden(requireAuth(&s.access, s.router, log, audit(log, s.router.mux)))
 	s.handler = probeWithOptions(s.handler)
 	return s
 }
@@ -170,8 +184,8 @@ func (s *Server) storeTokens(tokens Tokens) {
 	s.access.tokens.Store(&tokens)
 }
 
-// Patterns returns what the server responds to, in the syntax of http.ServeMux, such as "GET /v1/status".
-func (s *Server) Patterns() []string { return slices.Sorted(slices.Values(s.router.patterns)) }
+// Calls returns the whole table of admin calls.
+func (s *Server) Calls() []admincalls.Call { return slices.Clone(s.router.calls) }
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.ServeHTTP(w, r) }

@@ -21,6 +21,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/node/admin"
 )
 
@@ -33,12 +35,13 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // node is a node and a table of one version, which holds what was last applied.
 type node struct {
-	draining atomic.Bool
-	unread   error // by Reload
-	weight   atomic.Int64
-	clock    atomic.Int64
-	version  atomic.Uint64
-	options  atomic.Pointer[api.ApplyOptions]
+	admin.Routes // nil, for the methods that no test calls
+	draining     atomic.Bool
+	unread       error // by Reload
+	weight       atomic.Int64
+	clock        atomic.Int64
+	version      atomic.Uint64
+	options      atomic.Pointer[api.ApplyOptions]
 }
 
 func (n *node) Status() api.Status {
@@ -72,17 +75,6 @@ func (n *node) Traffic(_ context.Context, mesh bool) api.Traffic {
 		t.Nodes = append(t.Nodes, api.NodeTraffic{Node: "b"})
 	}
 	return t
-}
-
-func (n *node) Request(_ context.Context, id string, mesh bool) (api.RequestTrace, error) {
-	if id != "known" {
-		return api.RequestTrace{}, api.NewProblem(http.StatusNotFound, "no request %q", id)
-	}
-	t := api.RequestTrace{RequestID: id, Seen: []api.RequestRecord{{Node: "a", Path: "/<b>"}}, Unanswered: []api.Unanswered{}}
-	if mesh {
-		t.Unanswered = append(t.Unanswered, api.Unanswered{Node: "c", Reason: "out of reach"})
-	}
-	return t, nil
 }
 
 func (n *node) Doctor(context.Context) api.Diagnosis {
@@ -133,7 +125,11 @@ func (n *node) Document(version string, asJSON bool) ([]byte, api.RoutesVersion,
 	return []byte(doc), api.RoutesVersion{Version: n.version.Load(), Digest: "0123456789abcdef"}, nil
 }
 
-func (n *node) Validate(doc []byte) error {
+func (n *node) Review(doc []byte, _ api.ApplyOptions) ([]api.Mistake, error) {
+	return nil, validate(doc)
+}
+
+func validate(doc []byte) error {
 	if string(doc) == "bad" {
 		p := api.NewProblem(http.StatusUnprocessableEntity, "not valid")
 		p.Errors = []api.Mistake{{Field: "routes", Line: 1, Column: 2, Detail: "want a list"}}
@@ -147,7 +143,7 @@ func (n *node) Apply(_ context.Context, doc []byte, o api.ApplyOptions) (api.App
 	if string(doc) == "broken" {
 		return api.Applied{}, errors.New("disk is full")
 	}
-	return api.Applied{Version: n.version.Add(1), Digest: "0123456789abcdef"}, n.Validate(doc)
+	return api.Applied{Version: n.version.Add(1), Digest: "0123456789abcdef"}, validate(doc)
 }
 
 func (n *node) Rollback(_ context.Context, version string, o api.ApplyOptions) (api.Applied, error) {
@@ -163,6 +159,16 @@ func (n *node) ExplainMesh(_ context.Context, r api.ExplainRequest) (api.MeshExp
 	e, err := n.Explain(r)
 	return api.MeshExplanation{Answers: []api.Explanation{e}, Unanswered: []api.Unanswered{{Node: "b", Reason: "late"}}}, err
 }
+
+func (n *node) DocumentForReaders(version string, asJSON bool) ([]byte, api.RoutesVersion, error) {
+	return n.Document(version, asJSON)
+}
+func (n *node) HistoryForReaders() []api.Changeset                    { return n.History() }
+func (n *node) ConfirmRoutes(context.Context, string, uint64) error   { return nil }
+func (n *node) Bans() []api.Ban                                       { return nil }
+func (n *node) ServedCertificates() []api.ServedCertificate           { return nil }
+func (n *node) AdminCalls() []admincalls.Call                         { return nil }
+func (n *node) AwaitDataState(context.Context, datastate.State) error { return nil }
 
 func start(t *testing.T, n *node, tokens admin.Tokens, open bool) string {
 	t.Helper()

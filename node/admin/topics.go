@@ -73,7 +73,7 @@ func allTopics(node Node) []topic {
 func pageTopics(node Node) []topic {
 	nodes := func() int { return len(node.Mesh().Members) }
 	health := healthWatch{changed: make(chan struct{}, 1)}
-	all := []topic{
+	return []topic{
 		{
 			name:     "mesh",
 			interval: time.Second,
@@ -106,7 +106,7 @@ func pageTopics(node Node) []topic {
 			perNode:  80 * time.Millisecond,
 			nodes:    nodes,
 			load: func(ctx context.Context) any {
-				t := busiestTraffic(ctx, node)
+				t := node.BusiestTraffic(ctx)
 				health.observeTraffic(t)
 				return t
 			},
@@ -126,37 +126,25 @@ func pageTopics(node Node) []topic {
 			nodes:    nodes,
 			load:     func(ctx context.Context) any { return node.Events(ctx, true) },
 		},
-	}
-	if lister, ok := node.(CertificateLister); ok {
-		all = append(all, topic{
+		{
 			name:     "certificates",
 			interval: 15 * time.Second,
-			load:     func(context.Context) any { return lister.ServedCertificates() },
-		})
-	}
-	if reports, ok := node.(TrafficReports); ok {
-		all = append(all, topic{
+			load:     func(context.Context) any { return node.ServedCertificates() },
+		},
+		{
 			name:     "history",
 			interval: 15 * time.Second,
 			perNode:  450 * time.Millisecond,
 			nodes:    nodes,
 			load: func(ctx context.Context) any {
-				history, err := reports.TrafficHistory(ctx, api.TrafficHistoryOptions{Mesh: true})
+				history, err := node.TrafficHistory(ctx, api.TrafficHistoryOptions{Mesh: true})
 				if err != nil {
 					return api.TrafficHistory{}
 				}
 				return history
 			},
-		})
+		},
 	}
-	return all
-}
-
-func busiestTraffic(ctx context.Context, node Node) api.Traffic {
-	if reports, ok := node.(TrafficReports); ok {
-		return reports.BusiestTraffic(ctx)
-	}
-	return withoutNodeRoutes(node.Traffic(ctx, true))
 }
 
 // withoutNodeRoutes leaves out the routes of single nodes, which are most of the data.

@@ -11,13 +11,13 @@ import (
 )
 
 func TestThePageGetsOnlyWhatItShows(t *testing.T) {
-	resp, err := http.Get(startReporting(t) + "/v1/live?page=1")
+	resp, err := http.Get(start(t, &node{}, nil, false) + "/v1/live?page=1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
 	r, seen := bufio.NewReader(resp.Body), map[string]string{}
-	for len(seen) < 8 {
+	for len(seen) < 9 {
 		topic, data := next(t, r)
 		seen[topic] = data
 	}

@@ -2,7 +2,8 @@ package admin_test
 
 import (
 	"context"
-	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -13,14 +14,11 @@ import (
 	"github.com/meshgw/meshgw/node/admin"
 )
 
-// reportingNode is a node with admin.TrafficReports. Its history says what was asked for.
-type reportingNode struct{ node }
-
-func (n *reportingNode) BusiestTraffic(context.Context) api.Traffic {
+func (n *node) BusiestTraffic(context.Context) api.Traffic {
 	return api.Traffic{Routes: []api.RouteTraffic{{Route: "busiest"}}}
 }
 
-func (n *reportingNode) TrafficHistory(_ context.Context, o api.TrafficHistoryOptions) (api.TrafficHistory, error) {
+func (n *node) TrafficHistory(_ context.Context, o api.TrafficHistoryOptions) (api.TrafficHistory, error) {
 	asked := "node " + o.Node
 	if o.Mesh {
 		asked = "mesh"
@@ -31,27 +29,8 @@ func (n *reportingNode) TrafficHistory(_ context.Context, o api.TrafficHistoryOp
 	return api.TrafficHistory{Unanswered: []api.Unanswered{{Reason: asked}}}, nil
 }
 
-func startReporting(t *testing.T) (url string) {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := &reportingNode{}
-	ctx, stop := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- admin.New(n, n, nil, false, prometheus.NewRegistry(), zerolog.Nop()).Serve(ctx, ln) }()
-	t.Cleanup(func() {
-		stop()
-		if err := <-done; err != nil {
-			t.Errorf("serve: %v", err)
-		}
-	})
-	return "http://" + ln.Addr().String()
-}
-
 func TestTheHistoryOfTrafficIsChosenByTheQuery(t *testing.T) {
-	url := startReporting(t) + "/v1/traffic/history"
+	url := start(t, &node{}, nil, false) + "/v1/traffic/history"
 	for query, want := range map[string]string{
 		"":                      `"node "`,
 		"?mesh=1":               `"mesh"`,
@@ -66,7 +45,20 @@ func TestTheHistoryOfTrafficIsChosenByTheQuery(t *testing.T) {
 			t.Errorf("%s: %s", query, body)
 		}
 	}
-	if resp, body := ask(t, "GET", start(t, &node{}, nil, false)+"/v1/traffic/history", ""); resp.StatusCode != 501 {
-		t.Errorf("of a node without a history: %d %s", resp.StatusCode, body)
+}
+
+func TestTrafficIsOfTheNodeOrOfAll(t *testing.T) {
+	n := &node{}
+	server := httptest.NewServer(admin.New(n, n, nil, false, prometheus.NewRegistry(), zerolog.Nop()))
+	t.Cleanup(server.Close)
+	c, err := api.New(server.URL, "", http.DefaultClient)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for mesh, want := range map[bool]int{false: 1, true: 2} {
+		traffic, err := c.Traffic(t.Context(), mesh)
+		if err != nil || len(traffic.Nodes) != want || traffic.Routes[0].RPS != 10 {
+			t.Errorf("mesh %v: got %+v, %v", mesh, traffic, err)
+		}
 	}
 }

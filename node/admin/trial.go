@@ -9,7 +9,7 @@ import (
 	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
-// Trials is implemented by Routes that can try a change on a share of the clients. Errors are
+// Trials is the part of Routes that tries a change on a share of the clients. Errors are
 // *api.Problem: status 404 if no trial is running, 409 if the trial does not allow the change.
 type Trials interface {
 	// BeginTrial begins a trial of what Apply would change. It blocks until the nodes have the new
@@ -26,17 +26,13 @@ type Trials interface {
 }
 
 func (s *Server) beginTrial(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
-	trials, ok := s.routes.(Trials)
-	switch {
-	case !ok:
-		return api.Applied{}, api.NewProblem(http.StatusBadRequest, "?trial: this node has no trials")
-	case o.Wait != "":
+	if o.Wait != "" {
 		return api.Applied{}, api.NewProblem(
 			http.StatusBadRequest,
 			"?wait: a trial makes no version that nodes could serve",
 		)
 	}
-	return trials.BeginTrial(ctx, doc, o)
+	return s.routes.BeginTrial(ctx, doc, o)
 }
 
 func (s *Server) trialCalls() []admincalls.Call {
@@ -48,7 +44,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 			About: "Get the running trial and the trials that ended in the last hour. To start a trial, use `POST " +
 				"/v1/routes` with `trial`.",
 			Result: api.Trials{},
-			Handle: show(s.routes, Trials.Trials),
+			Handle: func(*request) (any, error) { return s.routes.Trials(), nil },
 		},
 		{
 			Pattern: "POST /v1/routes/trial/grow", ID: "growTrial", Roles: admincalls.Write,
@@ -60,8 +56,8 @@ func (s *Server) trialCalls() []admincalls.Call {
 				409: "The share would not grow, or there is no next step.",
 				422: "The share is invalid or above 50%.",
 			},
-			Handle: onBody(s.routes, func(t Trials, r *request, ask api.GrowRequest) (any, error) {
-				return t.GrowTrial(ask.Share, r.Caller.Name)
+			Handle: admincalls.WithBody(func(r *request, ask api.GrowRequest) (any, error) {
+				return s.routes.GrowTrial(ask.Share, r.Caller.Name)
 			}),
 		},
 		{
@@ -70,9 +66,9 @@ func (s *Server) trialCalls() []admincalls.Call {
 			About:    "End the trial and give the change to all clients.",
 			Result:   api.Applied{},
 			Statuses: admincalls.Statuses{404: none},
-			Handle: on(s.routes, func(t Trials, r *request) (any, error) {
-				return t.PromoteTrial(r.Caller.Name)
-			}),
+			Handle: func(r *request) (any, error) {
+				return s.routes.PromoteTrial(r.Caller.Name)
+			},
 		},
 		{
 			Pattern: "POST /v1/routes/trial/stop", ID: "stopTrial", Roles: admincalls.Write,
@@ -80,9 +76,9 @@ func (s *Server) trialCalls() []admincalls.Call {
 			About:    "End the trial and return all clients to the old route table.",
 			Result:   api.Trial{},
 			Statuses: admincalls.Statuses{404: none},
-			Handle: on(s.routes, func(t Trials, r *request) (any, error) {
-				return t.StopTrial(r.Caller.Name)
-			}),
+			Handle: func(r *request) (any, error) {
+				return s.routes.StopTrial(r.Caller.Name)
+			},
 		},
 	})
 }

@@ -1,9 +1,7 @@
 package admin
 
 import (
-	"context"
 	"net/http"
-	"net/netip"
 	"strconv"
 
 	"github.com/meshgw/meshgw/api"
@@ -14,11 +12,7 @@ import (
 
 // awaitRoutes waits until enough nodes serve a version and have saved it.
 func (s *Server) awaitRoutes(r *request, version uint64) api.Wait {
-	var save func(context.Context, string, uint64) error
-	if c, ok := s.routes.(admincalls.Confirmer); ok {
-		save = c.ConfirmRoutes
-	}
-	return confirm.Routes(r.Context(), admincalls.WaitOptions(r.Query), version, s.node.Status, save)
+	return confirm.Routes(r.Context(), admincalls.WaitOptions(r.Query), version, s.node.Status, s.routes.ConfirmRoutes)
 }
 
 func (s *Server) routesWaitCall() admincalls.Call {
@@ -40,32 +34,5 @@ func (s *Server) routesWaitCall() admincalls.Call {
 			}
 			return s.awaitRoutes(r, number), nil
 		},
-	}
-}
-
-// thenWait makes a change of a secret or a ban wait for other nodes, if its query asks for that.
-func (s *Server) thenWait(change admincalls.Handler) admincalls.Handler {
-	c, ok := s.routes.(admincalls.Confirmer)
-	if !ok || change == nil {
-		return change
-	}
-	return func(r *request) (any, error) {
-		result, err := change(r)
-		o := admincalls.WaitOptions(r.Query)
-		if err != nil || o.Wait == "" {
-			return result, err
-		}
-		switch changed := result.(type) {
-		case api.Secret:
-			changed.Wait = new(c.AwaitSecret(r.Context(), changed.Name, o))
-			return changed, nil
-		case api.Ban:
-			network, err := netip.ParsePrefix(changed.CIDR)
-			if err == nil {
-				changed.Wait = new(c.AwaitBan(r.Context(), network, o))
-			}
-			return changed, err
-		}
-		return result, nil
 	}
 }

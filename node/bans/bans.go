@@ -12,7 +12,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
@@ -161,7 +160,7 @@ func (b *Bans) ServeConfirm(entry []byte) ([]byte, error) {
 	return nil, b.file.Flush()
 }
 
-// The methods below implement admin.Bans.
+// The methods below serve the admin calls. Their errors are *api.Problem.
 
 // Bans returns the bans in force.
 func (b *Bans) Bans() []api.Ban {

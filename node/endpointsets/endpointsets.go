@@ -87,7 +87,7 @@ func (s *Sets) Parts() iter.Seq2[string, string] {
 // Sources returns the programs that own parts of sets, by name. The result must not be modified.
 func (s *Sets) Sources() map[string]owned.Source { return s.sets.Sources() }
 
-// The methods below implement admin.EndpointSets.
+// The methods below serve the admin calls. Their errors are *api.Problem.
 
 // EndpointSets returns all sets, by name and region.
 func (s *Sets) EndpointSets() []api.EndpointSet {

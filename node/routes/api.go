@@ -54,7 +54,7 @@ func (r *Routes) document(
 	return doc, of, err
 }
 
-// Backup implements admin.RouteExporter.
+// Backup implements admin.Routes.
 func (r *Routes) Backup(asJSON, hideSecrets bool) ([]byte, error) {
 	if hideSecrets {
 		return export(r.store.SpecWithOwners(), asJSON, r.hide)

@@ -10,7 +10,7 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// ListRoutes implements admin.RouteLister.
+// ListRoutes implements admin.Routes.
 func (r *Routes) ListRoutes() []api.RouteSummary {
 	all := []api.RouteSummary{}
 	for _, rule := range r.store.Table().CompiledRoutes() {

@@ -69,7 +69,7 @@ func (s *Secrets) Find(name string) (content []byte, version uint64, ok bool) {
 // Sources returns the programs that own secrets, by name. The result must not be modified.
 func (s *Secrets) Sources() map[string]owned.Source { return s.values.Sources() }
 
-// The methods below implement admin.Secrets.
+// The methods below serve the admin calls. Their errors are *api.Problem.
 
 // Secrets returns the names of all secrets.
 func (s *Secrets) Secrets() []api.Secret {

@@ -9,7 +9,7 @@ import (
 // Each change writes its entry even if this node already has that value. Another node may have a newer value that has
 // not arrived yet, and the later call must win.
 
-// PutTenant implements admin.Tenants.
+// PutTenant creates a tenant, or changes its settings.
 func (s *Store) PutTenant(
 	ctx context.Context, name string, r api.TenantRequest, o api.TenantOptions,
 ) (api.TenantChange, error) {
@@ -73,7 +73,7 @@ func (s *Store) PutTenant(
 	return result, nil
 }
 
-// SuspendTenant implements admin.Tenants.
+// SuspendTenant makes all nodes reject a tenant's requests.
 func (s *Store) SuspendTenant(ctx context.Context, name string, o api.TenantOptions) (api.TenantChange, error) {
 	return s.changeTenant(ctx, change{
 		tenant:        name,
@@ -84,7 +84,7 @@ func (s *Store) SuspendTenant(ctx context.Context, name string, o api.TenantOpti
 	})
 }
 
-// ResumeTenant implements admin.Tenants.
+// ResumeTenant ends a tenant's suspension.
 func (s *Store) ResumeTenant(ctx context.Context, name string, o api.TenantOptions) (api.TenantChange, error) {
 	return s.changeTenant(ctx, change{
 		tenant:        name,
@@ -105,7 +105,7 @@ func (d *draft) setSuspension(name string, r *record) error {
 	return nil
 }
 
-// RemoveTenant implements admin.Tenants. The tenant's revocations stay.
+// RemoveTenant removes a tenant with its keys. The tenant's revocations stay.
 func (s *Store) RemoveTenant(ctx context.Context, name string, o api.TenantOptions) (api.TenantChange, error) {
 	var removed api.Tenant
 	remove := func(d *draft) error {

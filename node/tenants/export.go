@@ -15,7 +15,7 @@ import (
 // colon.
 const revokedCursor = "revoked:"
 
-// ExportTenants implements admin.Tenants. Each page can be imported as it is. The revocations come last, so that an
+// ExportTenants returns one page of the export. Each page can be imported as it is. The revocations come last, so that an
 // export also has those that were made after it had read their keys.
 func (s *Store) ExportTenants(after string) (api.TenantBatch, error) {
 	s.mu.Lock()

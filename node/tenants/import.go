@@ -12,7 +12,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 )
 
-// ImportTenants implements admin.Tenants.
+// ImportTenants applies a whole batch, or none of it.
 func (s *Store) ImportTenants(
 	ctx context.Context, batch api.TenantBatch, o api.TenantOptions,
 ) (api.TenantImport, error) {

@@ -20,7 +20,7 @@ const keyPrefix = "mgw_"
 // newKeyName returns a name for a key that has none. It is not derived from the hash, which readers may not see.
 func newKeyName() string { return "key-" + strings.ToLower(rand.Text()[:8]) }
 
-// CreateTenantKey implements admin.Tenants.
+// CreateTenantKey creates an API key, or adds the hash of an existing key.
 func (s *Store) CreateTenantKey(
 	ctx context.Context, tenant string, r api.TenantKeyRequest, o api.TenantOptions,
 ) (api.TenantChange, error) {
@@ -155,7 +155,7 @@ func (d *draft) addKey(key storedKey, ids []uint64) {
 	d.setHash(kindKey, key.sum, &key.record)
 }
 
-// RevokeTenantKey implements admin.Tenants. It succeeds for a key that is already revoked, so that a caller can repeat
+// RevokeTenantKey revokes an API key. It succeeds for a key that is already revoked, so that a caller can repeat
 // it until all nodes have confirmed.
 func (s *Store) RevokeTenantKey(
 	ctx context.Context, tenant string, r api.TenantKeyRevocation, o api.TenantOptions,

@@ -11,7 +11,7 @@ import (
 
 const defaultPageSize = 100
 
-// ListTenants implements admin.Tenants.
+// ListTenants returns one page of the tenants that match a query.
 func (s *Store) ListTenants(q api.TenantQuery) (api.TenantPage, error) {
 	search := strings.ToLower(q.Search)
 	s.mu.Lock()
@@ -34,7 +34,7 @@ func (s *Store) ListTenants(q api.TenantQuery) (api.TenantPage, error) {
 	return page, nil
 }
 
-// Tenant implements admin.Tenants.
+// Tenant returns a stored tenant with the names of its keys.
 func (s *Store) Tenant(name string) (api.Tenant, error) {
 	tables := s.cfg.Tables()
 	s.mu.Lock()

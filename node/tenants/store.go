@@ -48,7 +48,7 @@ type Config struct {
 	Mesh confirm.Mesh
 }
 
-// Store is this node's replica of the stored tenants. It implements gossip.State and admin.Tenants, and is safe for
+// Store is this node's replica of the stored tenants. It implements gossip.State, and is safe for
 // concurrent use.
 type Store struct {
 	*saved.Map

@@ -39,7 +39,7 @@ type EndpointConfig struct {
 	CallAll   calls.Caller
 }
 
-// EndpointReports implements admin.EndpointTrafficReports, and is safe for concurrent use.
+// EndpointReports reports the traffic of each endpoint. It is safe for concurrent use.
 type EndpointReports struct {
 	cfg     EndpointConfig
 	counter counter

@@ -11,9 +11,8 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/loop"
-	"github.com/meshgw/meshgw/node/members/calls"
-
 	"github.com/meshgw/meshgw/internal/telemetry"
+	"github.com/meshgw/meshgw/node/members/calls"
 )
 
 // Service is called by other nodes and answered by Reports.Serve. It takes a trafficQuery and
@@ -32,7 +31,7 @@ type Config struct {
 }
 
 // Reports tell of the requests of clients, to one node or all. They implement
-// admin.TrafficReports and are safe for concurrent use.
+// the traffic reports of admin.Node, and are safe for concurrent use.
 type Reports struct {
 	cfg     Config
 	traffic *telemetry.Traffic

@@ -142,6 +142,10 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 
 		"GET /v1/routes/wait": {{target: "/v1/routes/wait?version=1&wait=all"}},
 
+		"GET /v1/tenant-usage":                plain,
+		"POST /v1/tenants/{name}/usage/reset": {{"/v1/tenants/stored/usage/reset", `{"limit": "none"}`}},
+		"POST /v1/tenants/{name}/usage/extra": {{"/v1/tenants/stored/usage/extra", `{"limit": "none", "amount": 1}`}},
+
 		"GET /v1/tenants": plain, "GET /v1/tenant-export": plain,
 		"GET /v1/tenants/{name}":              {{target: "/v1/tenants/stored"}},
 		"GET /v1/tenants/{name}/usage":        {{target: "/v1/tenants/stored/usage"}},
@@ -176,10 +180,12 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 	}
 }
 
-// adminRoutes returns the patterns of the rows in the source code of package admin, and that of unknown paths.
+// adminRoutes returns the patterns of the rows in the source code of the admin server and the parts, and that of unknown paths.
 func adminRoutes(t *testing.T) []string {
 	t.Helper()
-	paths := repo.Glob(t, "node/admin/*.go", "node/tenants/calls.go")
+	paths := repo.Glob(t, "node/*/*.go", "node/api_*.go")
+	// Enrollment and backups are features, and their calls hand out secrets on purpose.
+	paths = slices.DeleteFunc(paths, regexp.MustCompile(`node.(enroll|backup).[^/\\]+$`).MatchString)
 	var source string
 	for _, path := range slices.DeleteFunc(paths, func(p string) bool { return strings.HasSuffix(p, "_test.go") }) {
 		text, err := os.ReadFile(path)
@@ -196,8 +202,8 @@ func adminRoutes(t *testing.T) []string {
 	for _, page := range regexp.MustCompile(`\bpage\("([^"]+)",`).FindAllStringSubmatch(source, -1) {
 		patterns = append(patterns, "GET "+page[1])
 	}
-	if computed := strings.Count(source, "Pattern: ") - len(rows); computed != 2 { // in pageCalls and featureCalls
-		t.Fatalf("%d rows have a pattern that is not a literal, want 2", computed)
+	if computed := strings.Count(source, "Pattern: ") - len(rows); computed != 1 { // in pageCalls
+		t.Fatalf("%d rows have a pattern that is not a literal, want 1", computed)
 	}
 	slices.Sort(patterns)
 	return patterns

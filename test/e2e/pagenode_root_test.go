@@ -18,7 +18,10 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/node/admin"
+	nodetraffic "github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -200,4 +203,26 @@ func (n *pageNode) Bans() []api.Ban {
 
 func (n *pageNode) ServedCertificates() []api.ServedCertificate {
 	return []api.ServedCertificate{{Names: []string{"shop" + n.name}, Until: time.Now().Add(time.Hour)}}
+}
+
+func (n *pageNode) DocumentForReaders(version string, asJSON bool) ([]byte, api.RoutesVersion, error) {
+	return n.Document(version, asJSON)
+}
+func (n *pageNode) HistoryForReaders() []api.Changeset                    { return n.History() }
+func (n *pageNode) AwaitDataState(context.Context, datastate.State) error { return nil }
+
+// AdminCalls returns the rows of the part traffic, with handlers that answer from n.
+func (n *pageNode) AdminCalls() []admincalls.Call {
+	handlers := map[string]admincalls.Handler{
+		"getEndpointTraffic": func(r *admincalls.Request) (any, error) { return n.EndpointTraffic(r.Context(), true, nil) },
+		"getRequest":         func(r *admincalls.Request) (any, error) { return n.Request(r.Context(), r.PathValue("id"), true) },
+		"listRequests": func(r *admincalls.Request) (any, error) {
+			return n.Requests(r.Context(), api.RequestFilter{Route: r.Query.Text("route"), Upstream: r.Query.Text("upstream")}, true)
+		},
+	}
+	rows := append(nodetraffic.RequestLister{}.Calls(), new(nodetraffic.EndpointReports).Calls()...)
+	for i := range rows {
+		rows[i].Handle = handlers[rows[i].ID]
+	}
+	return rows
 }

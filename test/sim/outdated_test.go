@@ -69,19 +69,19 @@ func (m *machine) reloadKeyring(from string) error {
 func (m *machine) rotateKey() error {
 	ctx := m.world.t.Context()
 	n := m.process.node
-	before, err := n.GossipKeys(ctx)
+	before, err := n.Keys().List(ctx)
 	if err != nil {
 		return err
 	}
-	installed, err := n.InstallKey(ctx, "", "sim")
+	installed, err := n.Keys().Install(ctx, "", "sim")
 	if err != nil {
 		return err
 	}
-	if _, err := n.UseKey(ctx, installed.Fingerprint, "sim"); err != nil {
+	if _, err := n.Keys().Use(ctx, installed.Fingerprint, "sim"); err != nil {
 		return err
 	}
 	for _, old := range before.Keys {
-		if _, err := n.RemoveKey(ctx, old.Fingerprint, "sim"); err != nil {
+		if _, err := n.Keys().Remove(ctx, old.Fingerprint, "sim"); err != nil {
 			return err
 		}
 	}
@@ -93,12 +93,12 @@ func (m *machine) rotateWithout(away ...*machine) {
 	w := m.world
 	for _, other := range away {
 		w.within(2*time.Minute, other.name+" is removed", func() error {
-			_, err := m.process.node.RemoveMember(other.name)
+			_, err := m.process.node.FailedMembers().Remove(other.name)
 			return err
 		})
 	}
 	w.within(2*time.Minute, "the key is rotated", m.rotateKey)
-	if _, err := m.process.node.RemoveTenant(w.t.Context(), "gone", api.TenantOptions{}); err != nil {
+	if _, err := m.process.node.Tenants().RemoveTenant(w.t.Context(), "gone", api.TenantOptions{}); err != nil {
 		w.log.fail("remove the tenant: %v", err)
 	}
 }
@@ -261,7 +261,7 @@ routes: [{name: metered, match: [{path: /metered}], limits: [monthly], respond: 
 		if err := a.rotateKey(); err != nil {
 			w.log.fail("the rotation has ended with %v", err)
 		}
-		if failed := a.process.node.FailedMembers(w.t.Context()); len(failed) != 1 || failed[0].Name != c.name {
+		if failed := a.process.node.FailedMembers().All(w.t.Context()); len(failed) != 1 || failed[0].Name != c.name {
 			w.log.fail("got the failed members %v, want the ledger to remember %s", failed, c.name)
 		}
 	})

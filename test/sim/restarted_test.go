@@ -121,7 +121,7 @@ func TestARestartedNodeStopsWaitingForANodeThatIsRemoved(t *testing.T) {
 		tr.pass(time.Minute)
 		tr.restart(distantWriter)
 		tr.awaitUnknown(distantWriter, "n1")
-		if _, err := tr.machines[distantWriter].process.node.RemoveMember("n1"); err != nil {
+		if _, err := tr.machines[distantWriter].process.node.FailedMembers().Remove("n1"); err != nil {
 			tr.log.fail("the node is not removed: %v", err)
 		}
 		tr.awaitUnknown(distantWriter)

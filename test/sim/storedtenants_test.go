@@ -59,7 +59,7 @@ func (m *machine) importTenants(plan string, names ...string) {
 		key := api.TenantKeyRecord{Name: "ci", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(name)))}
 		batch.Tenants = append(batch.Tenants, api.TenantRecord{Name: name, Plan: plan, Keys: []api.TenantKeyRecord{key}})
 	}
-	if _, err := m.process.node.ImportTenants(context.Background(), batch, api.TenantOptions{}); err != nil {
+	if _, err := m.process.node.Tenants().ImportTenants(context.Background(), batch, api.TenantOptions{}); err != nil {
 		m.world.log.fail("import at %s: %v", m.name, err)
 	}
 }
@@ -67,9 +67,9 @@ func (m *machine) importTenants(plan string, names ...string) {
 func (m *machine) restrictTenants() {
 	ctx := context.Background()
 	n := m.process.node
-	_, revokeErr := n.RevokeTenantKey(ctx, "revoked", api.TenantKeyRevocation{Name: "ci"}, api.TenantOptions{})
-	_, removeErr := n.RemoveTenant(ctx, "removed", api.TenantOptions{})
-	_, suspendErr := n.SuspendTenant(ctx, "suspended", api.TenantOptions{})
+	_, revokeErr := n.Tenants().RevokeTenantKey(ctx, "revoked", api.TenantKeyRevocation{Name: "ci"}, api.TenantOptions{})
+	_, removeErr := n.Tenants().RemoveTenant(ctx, "removed", api.TenantOptions{})
+	_, suspendErr := n.Tenants().SuspendTenant(ctx, "suspended", api.TenantOptions{})
 	if err := errors.Join(revokeErr, removeErr, suspendErr); err != nil {
 		m.world.log.fail("restrict tenants at %s: %v", m.name, err)
 	}
@@ -80,7 +80,7 @@ func (w *world) haveTenants(want string) func() error {
 	return func() error {
 		for _, m := range w.machines {
 			m.process.node.States() // waits until the node has opened
-			page, err := m.process.node.ListTenants(api.TenantQuery{})
+			page, err := m.process.node.Tenants().ListTenants(api.TenantQuery{})
 			if err != nil {
 				return err
 			}

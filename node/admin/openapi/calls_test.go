@@ -31,17 +31,6 @@ var groups = []string{
 	"Keys and certificates", "Backups", "Probes and descriptions",
 }
 
-// tableReader keeps the table that a node gives to its admin server.
-type tableReader struct {
-	*node.Node
-	table []call
-}
-
-func (r *tableReader) AdminCalls(ofAdmin []call) []call {
-	r.table = r.Node.AdminCalls(ofAdmin)
-	return r.table
-}
-
 // readTable returns the table of a running node, which has the rows of all features.
 func readTable(t *testing.T) []call {
 	t.Helper()
@@ -70,9 +59,7 @@ func readTable(t *testing.T) []call {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	reader := &tableReader{Node: n}
-	admin.New(reader, nil, nil, false, prometheus.NewRegistry(), zerolog.Nop())
-	return reader.table
+	return admin.New(n, nil, nil, false, prometheus.NewRegistry(), zerolog.Nop()).Calls()
 }
 
 // described returns the calls of a group, with only the parameters that have a description.
@@ -91,8 +78,8 @@ func TestEveryCallHasRolesAndAnID(t *testing.T) {
 	release := regexp.MustCompile(`^\d+\.\d+\.\d+$`)
 	ids := map[string]bool{}
 	for _, c := range readTable(t) {
-		if c.Roles == 0 {
-			t.Errorf("%s has no roles", c.Pattern)
+		if c.Roles == 0 || c.Handle == nil {
+			t.Errorf("%s has no roles or no handler", c.Pattern)
 		}
 		if c.Since != "" && !release.MatchString(c.Since) {
 			t.Errorf("%s has the release %q, want one such as 0.10.0", c.Pattern, c.Since)

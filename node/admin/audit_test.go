@@ -1,7 +1,6 @@
 package admin_test
 
 import (
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"strings"
@@ -10,37 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
-	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/admin"
 )
-
-func (n *node) Bans() []api.Ban { return []api.Ban{{CIDR: "192.0.2.7/32"}} }
-
-func (n *node) Ban(r api.BanRequest, by string) (api.Ban, error) {
-	if r.CIDR == "" {
-		return api.Ban{}, api.NewProblem(http.StatusUnprocessableEntity, "no cidr")
-	}
-	return api.Ban{CIDR: r.CIDR, Reason: r.Reason, By: by}, nil
-}
-
-func (n *node) Unban(cidr, by string) (api.Ban, error) { return api.Ban{CIDR: cidr, By: by}, nil }
-
-func TestBansAreReadPutAndLifted(t *testing.T) {
-	client := clientOf(t, start(t, &node{}, nil, false))
-	if all, err := client.Bans(t.Context()); err != nil || len(all) != 1 || all[0].CIDR != "192.0.2.7/32" {
-		t.Errorf("bans: %v, %v", all, err)
-	}
-	b, err := client.Ban(t.Context(), api.BanRequest{CIDR: "10.0.0.0/8", For: "1m", Reason: "why"})
-	if want := (api.Ban{CIDR: "10.0.0.0/8", Reason: "why", By: "local@127.0.0.1"}); err != nil || b != want {
-		t.Errorf("ban: %+v, %v, want %+v", b, err, want)
-	}
-	if b, err := client.Unban(t.Context(), "10.0.0.0/8"); err != nil || b.By != "local@127.0.0.1" {
-		t.Errorf("unban: %+v, %v", b, err)
-	}
-	if _, err := client.Ban(t.Context(), api.BanRequest{}); err == nil || err.Error() != "no cidr" {
-		t.Errorf("got %v, want the node's refusal", err)
-	}
-}
 
 func TestEveryChangeHasALineThatSaysWhoAndFromWhere(t *testing.T) {
 	var log strings.Builder

@@ -1,4 +1,4 @@
-package node
+package members
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -21,47 +22,51 @@ import (
 
 // What other nodes call.
 const (
-	keysService      = "keys"       // returns the gossip keys of this node as []gossip.HeldKey
-	removeKeyService = "remove-key" // removes the key with the fingerprint in the request from all members; returns an api.KeyChange
+	KeysService      = "keys"       // returns the gossip keys of this node as []gossip.HeldKey
+	RemoveKeyService = "remove-key" // removes the key with the fingerprint in the request from all members; returns an api.KeyChange
 )
 
 const (
-	keyUsageFile     = "sealed.json"
+	// KeyUsageFile has how many packets each key has encrypted.
+	KeyUsageFile     = "sealed.json"
 	keyUsageInterval = time.Minute // a crash loses the counts since then
 
 	// restartTime is how long a node that left counts as one that may come back with the keys that it had.
 	restartTime = time.Minute
 )
 
-// gossipKeys manages the gossip keys of the mesh. It implements admin.Keys.
-type gossipKeys struct {
-	keyring *gossip.Mesh
-	call    calls.Caller
-	store   *datadir.Dir
-	events  zerolog.Logger
-	work    *unfinishedWork
-	failed  func(context.Context) []api.Member // includes the members that failed before this node joined
-	missing func() []string                    // returns the peers of an earlier run that Serf does not list
+// Keys manages the gossip keys of the mesh. It is safe for concurrent use. Calls may take seconds, and their errors
+// are *api.Problem.
+type Keys struct {
+	Mesh    *gossip.Mesh
+	CallAll calls.Caller
+	Dir     *datadir.Dir
+	Log     zerolog.Logger
+	Failed  func(context.Context) []api.Member // includes the members that failed before this node joined
+	Missing func() []string                    // returns the peers of an earlier run that Serf does not list
+	Reseal  func() error                       // encrypts the files of the data directory with the primary key
+
+	manyKeys atomic.Pointer[time.Time] // since when there has been more than one key
 }
 
-// list implements Node.GossipKeys.
-func (g *gossipKeys) list(ctx context.Context) (api.GossipKeys, error) {
+// List returns the keys of all nodes.
+func (g *Keys) List(ctx context.Context) (api.GossipKeys, error) {
 	all := api.GossipKeys{Keys: []api.GossipKey{}, Unanswered: []api.Unanswered{}, Failed: []string{}}
-	if g.keyring.Keys() == nil {
+	if g.Mesh.Keys() == nil {
 		return all, keyProblem(gossip.ErrNoKeyring)
 	}
-	for _, m := range g.failed(ctx) {
+	for _, m := range g.Failed(ctx) {
 		all.Failed = append(all.Failed, m.Name)
 	}
-	for _, p := range g.keyring.Peers() {
+	for _, p := range g.Mesh.Peers() {
 		if time.Since(p.Left) < restartTime {
 			all.Failed = append(all.Failed, p.Name)
 		}
 	}
-	all.Failed = append(all.Failed, g.missing()...) // the first nodes after a power cut must not rotate alone
+	all.Failed = append(all.Failed, g.Missing()...) // the first nodes after a power cut must not rotate alone
 	slices.Sort(all.Failed)
 	all.Failed = slices.Compact(all.Failed)
-	answers, unanswered := calls.Decode[[]gossip.HeldKey](g.call(ctx, keysService, nil))
+	answers, unanswered := calls.Decode[[]gossip.HeldKey](g.CallAll(ctx, KeysService, nil))
 	all.Unanswered = slices.DeleteFunc(unanswered, func(u api.Unanswered) bool {
 		return slices.Contains(all.Failed, u.Node)
 	})
@@ -97,14 +102,15 @@ func mergeKey(all *api.GossipKeys, node string, k gossip.HeldKey) {
 	}
 }
 
-// install implements Node.InstallKey.
-func (g *gossipKeys) install(_ context.Context, fingerprint, by string) (api.KeyChange, error) {
-	return g.change("installed", by, fingerprint, g.keyring.InstallKey)
+// Install installs a key on all members. Without a fingerprint, it creates the key.
+func (g *Keys) Install(_ context.Context, fingerprint, by string) (api.KeyChange, error) {
+	return g.change("installed", by, fingerprint, g.Mesh.InstallKey)
 }
 
-// use implements Node.UseKey.
-func (g *gossipKeys) use(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
-	keys, err := g.list(ctx)
+// Use makes all members encrypt with a key. It fails while a node lacks the key, because that node could no longer
+// decrypt gossip, and while a node is unreachable, because it might return without the key.
+func (g *Keys) Use(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
+	keys, err := g.List(ctx)
 	if err != nil {
 		return api.KeyChange{}, err
 	}
@@ -118,12 +124,13 @@ func (g *gossipKeys) use(ctx context.Context, fingerprint, by string) (api.KeyCh
 	if err := checkAllReachable(keys); err != nil {
 		return api.KeyChange{}, err
 	}
-	return g.change("in use", by, fingerprint, g.keyring.UseKey)
+	return g.change("in use", by, fingerprint, g.Mesh.UseKey)
 }
 
-// remove implements Node.RemoveKey.
-func (g *gossipKeys) remove(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
-	keys, err := g.list(ctx)
+// Remove removes a key from all members. It fails while a node encrypts with the key, needs it for files, or is
+// unreachable.
+func (g *Keys) Remove(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
+	keys, err := g.List(ctx)
 	if err != nil {
 		return api.KeyChange{}, err
 	}
@@ -153,7 +160,7 @@ func (g *gossipKeys) remove(ctx context.Context, fingerprint, by string) (api.Ke
 		return api.KeyChange{}, err
 	}
 	return g.change("removed", by, fingerprint, func(fingerprint string) (gossip.KeyResult, error) {
-		result, err := g.keyring.RemoveKey(fingerprint)
+		result, err := g.Mesh.RemoveKey(fingerprint)
 		if errors.Is(err, gossip.ErrUnknownKey) && len(holders) > 0 {
 			return g.removeThrough(ctx, holders[0], fingerprint)
 		}
@@ -163,8 +170,8 @@ func (g *gossipKeys) remove(ctx context.Context, fingerprint, by string) (api.Ke
 
 // removeThrough asks a node that still has a key to remove it from all members. Serf's query needs the key
 // itself and may miss a member; by then the node that sent it has the key no more.
-func (g *gossipKeys) removeThrough(ctx context.Context, holder, fingerprint string) (gossip.KeyResult, error) {
-	answer, err := g.keyring.Call(ctx, holder, removeKeyService, []byte(fingerprint))
+func (g *Keys) removeThrough(ctx context.Context, holder, fingerprint string) (gossip.KeyResult, error) {
+	answer, err := g.Mesh.Call(ctx, holder, RemoveKeyService, []byte(fingerprint))
 	if err != nil {
 		return gossip.KeyResult{}, api.NewProblem(
 			http.StatusConflict,
@@ -178,16 +185,16 @@ func (g *gossipKeys) removeThrough(ctx context.Context, holder, fingerprint stri
 	return gossip.KeyResult(change), err
 }
 
-// serveRemoveKey serves removeKeyService. The caller has checked that no node needs the key.
-func (n *Node) serveRemoveKey(fingerprint []byte) ([]byte, error) {
-	result, err := n.mesh.RemoveKey(string(fingerprint))
+// ServeRemove serves RemoveKeyService. The caller has checked that no node needs the key.
+func (g *Keys) ServeRemove(fingerprint []byte) ([]byte, error) {
+	result, err := g.Mesh.RemoveKey(string(fingerprint))
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(api.KeyChange(result))
 }
 
-func (g *gossipKeys) change(
+func (g *Keys) change(
 	what, by, fingerprint string,
 	do func(fingerprint string) (gossip.KeyResult, error),
 ) (api.KeyChange, error) {
@@ -195,7 +202,7 @@ func (g *gossipKeys) change(
 	if err != nil {
 		return api.KeyChange{}, keyProblem(err)
 	}
-	g.events.Info().
+	g.Log.Info().
 		Str("key", a.Fingerprint).
 		Str("by", by).
 		Int("members", a.Members).
@@ -237,20 +244,20 @@ func keyProblem(err error) error {
 	return err
 }
 
-// keyUsage returns the fingerprints of the keyring, the primary key first, and how many packets
+// Usage returns the fingerprints of the keyring, the primary key first, and how many packets
 // this node has encrypted with each key.
-func (g *gossipKeys) keyUsage(now time.Time) (keys []string, encrypted map[string]uint64) {
+func (g *Keys) Usage(now time.Time) (keys []string, encrypted map[string]uint64) {
 	encrypted = map[string]uint64{}
-	for _, k := range g.keyring.Keys() {
+	for _, k := range g.Mesh.Keys() {
 		keys = append(keys, k.Fingerprint)
 		encrypted[k.Fingerprint] = k.Sealed
 	}
-	g.work.recordKeyCount(len(keys), now)
+	g.recordKeyCount(len(keys), now)
 	return keys, encrypted
 }
 
-// saveKeyUsage saves how many packets each key has encrypted, until ctx ends.
-func (g *gossipKeys) saveKeyUsage(ctx context.Context, now func() time.Time) {
+// SaveUsage saves how many packets each key has encrypted, until ctx ends.
+func (g *Keys) SaveUsage(ctx context.Context, now func() time.Time) {
 	tick := time.NewTicker(keyUsageInterval)
 	defer tick.Stop()
 	for done := false; !done; {
@@ -259,25 +266,25 @@ func (g *gossipKeys) saveKeyUsage(ctx context.Context, now func() time.Time) {
 			done = true
 		case <-tick.C:
 		}
-		if _, counts := g.keyUsage(now().UTC()); len(counts) > 0 {
-			if err := g.store.WriteJSON(keyUsageFile, counts); err != nil {
-				g.events.Warn().
-					Err(fmt.Errorf("write %s: %w", keyUsageFile, err)).
+		if _, counts := g.Usage(now().UTC()); len(counts) > 0 {
+			if err := g.Dir.WriteJSON(KeyUsageFile, counts); err != nil {
+				g.Log.Warn().
+					Err(fmt.Errorf("write %s: %w", KeyUsageFile, err)).
 					Msg("could not save how much each gossip key has encrypted")
 			}
 		}
 	}
 }
 
-// serveKeys returns the gossip keys of this node. The caller may delete the old ones next, unless
+// Serve returns the gossip keys of this node. The caller may delete the old ones next, unless
 // the certificates on disk are still encrypted with one of them.
-func (n *Node) serveKeys([]byte) ([]byte, error) {
-	if err := n.mesh.SaveKeys(); err != nil {
+func (g *Keys) Serve([]byte) ([]byte, error) {
+	if err := g.Mesh.SaveKeys(); err != nil {
 		return nil, fmt.Errorf("its keyring file cannot be written: %w", err)
 	}
-	keys := n.mesh.Keys()
+	keys := g.Mesh.Keys()
 	if len(keys) > 0 {
-		if err := n.states.Reseal(); err != nil {
+		if err := g.Reseal(); err != nil {
 			for i := range keys {
 				if !keys[i].Primary {
 					keys[i].Needed = "certificates and secrets on its disk cannot be encrypted with the new one: " + err.Error()
@@ -288,25 +295,20 @@ func (n *Node) serveKeys([]byte) ([]byte, error) {
 	return json.Marshal(keys)
 }
 
-// GossipKeys implements admin.Keys.
-func (n *Node) GossipKeys(ctx context.Context) (api.GossipKeys, error) {
-	return n.keys.list(ctx)
+// recordKeyCount keeps since when there are several gossip keys.
+func (g *Keys) recordKeyCount(count int, now time.Time) {
+	switch since := g.manyKeys.Load(); {
+	case count < 2:
+		g.manyKeys.Store(nil)
+	case since == nil:
+		g.manyKeys.Store(&now)
+	}
 }
 
-// InstallKey implements admin.Keys.
-func (n *Node) InstallKey(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
-	return n.keys.install(ctx, fingerprint, by)
-}
-
-// UseKey implements admin.Keys. It fails while a node lacks the key, because that node could
-// no longer decrypt gossip, and while a node is unreachable, because it might return without
-// the key.
-func (n *Node) UseKey(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
-	return n.keys.use(ctx, fingerprint, by)
-}
-
-// RemoveKey implements admin.Keys. It fails while a node encrypts with the key, needs it for
-// files, or is unreachable.
-func (n *Node) RemoveKey(ctx context.Context, fingerprint, by string) (api.KeyChange, error) {
-	return n.keys.remove(ctx, fingerprint, by)
+// ManySince returns since when this node has had more than one key, or the zero time if it has only one.
+func (g *Keys) ManySince() time.Time {
+	if since := g.manyKeys.Load(); since != nil {
+		return *since
+	}
+	return time.Time{}
 }

@@ -1,4 +1,4 @@
-package admin
+package endpointsets
 
 import (
 	"net/http"
@@ -8,32 +8,15 @@ import (
 	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
-// EndpointSets is implemented by a Node that keeps endpoint sets. It must be safe for concurrent use.
-// source names the calling program, if it may only write its own sets. Errors are *api.Problem.
-type EndpointSets interface {
-	EndpointSets() []api.EndpointSet
-	PutEndpointSet(r api.EndpointSetRequest, source string) (api.EndpointSet, error)
-	RemoveEndpointSet(name, source string) (api.EndpointSet, error)
-}
-
-// EndpointSetRemover is implemented by EndpointSets that can remove a set from another region than the node's.
-type EndpointSetRemover interface {
-	RemoveEndpointSetIn(name, region, source string) (api.EndpointSet, error)
-}
-
-// endpointSetRenewer is implemented by EndpointSets that support lifetimes.
-type endpointSetRenewer = admincalls.EndpointSetRenewer
-
-const renewSetsPath = "/v1/endpoint-sets/renew"
-
-func (s *Server) endpointSetCalls() []admincalls.Call {
+// Calls returns the rows of this part in the table of admin calls.
+func (s *Sets) Calls() []admincalls.Call {
 	return admincalls.Group("Endpoint sets and secrets", []admincalls.Call{
 		{
 			Pattern: "GET /v1/endpoint-sets", ID: "listEndpointSets", Roles: admincalls.Readers,
 			Needs:  datastate.Incomplete,
 			About:  "List the endpoint sets of all regions.",
 			Result: []api.EndpointSet{},
-			Handle: show(s.node, EndpointSets.EndpointSets),
+			Handle: admincalls.Show(s.EndpointSets),
 		},
 		{
 			Pattern: "POST /v1/endpoint-sets", ID: "putEndpointSet",
@@ -45,8 +28,8 @@ func (s *Server) endpointSetCalls() []admincalls.Call {
 				422: "The name, an address, the lifetime or the region is invalid.",
 				507: admincalls.DiskFull,
 			},
-			Handle: onBody(s.node, func(n EndpointSets, r *request, ask api.EndpointSetRequest) (any, error) {
-				return n.PutEndpointSet(ask, r.Source())
+			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.EndpointSetRequest) (any, error) {
+				return s.PutEndpointSet(ask, r.Source())
 			}),
 		},
 		{
@@ -56,9 +39,9 @@ func (s *Server) endpointSetCalls() []admincalls.Call {
 			About: "Restart the lifetime of the endpoint sets that the caller has written to this node. Sets that " +
 				"have expired stay empty.",
 			Result: api.RenewedEndpointSets{},
-			Handle: on(s.node, func(n endpointSetRenewer, r *request) (any, error) {
-				return n.RenewEndpointSets(r.Source()), nil
-			}),
+			Handle: func(r *admincalls.Request) (any, error) {
+				return s.Renew(r.Source()), nil
+			},
 		},
 		{
 			Pattern: "POST /v1/endpoint-sets/remove", ID: "removeEndpointSet",
@@ -67,12 +50,12 @@ func (s *Server) endpointSetCalls() []admincalls.Call {
 			About: "Remove an endpoint set from one region.",
 			Body:  api.EndpointSetRequest{}, Result: api.EndpointSet{},
 			Statuses: admincalls.Statuses{404: "The region has no such set.", 507: admincalls.DiskFull},
-			Handle:   onBody(s.node, removeEndpointSet),
+			Handle:   admincalls.WithBody(s.serveRemove),
 		},
 	})
 }
 
-func removeEndpointSet(sets EndpointSets, r *request, ask api.EndpointSetRequest) (any, error) {
+func (s *Sets) serveRemove(r *admincalls.Request, ask api.EndpointSetRequest) (any, error) {
 	if len(ask.Addresses) > 0 {
 		return nil, api.NewProblem(
 			http.StatusUnprocessableEntity,
@@ -80,13 +63,7 @@ func removeEndpointSet(sets EndpointSets, r *request, ask api.EndpointSetRequest
 		)
 	}
 	if ask.Region == "" {
-		return sets.RemoveEndpointSet(ask.Name, r.Source())
+		return s.RemoveEndpointSet(ask.Name, r.Source())
 	}
-	if remover, ok := sets.(EndpointSetRemover); ok {
-		return remover.RemoveEndpointSetIn(ask.Name, ask.Region, r.Source())
-	}
-	return nil, api.NewProblem(
-		http.StatusUnprocessableEntity,
-		"region: this node removes sets only from its own region",
-	)
+	return s.RemoveEndpointSetIn(ask.Name, ask.Region, r.Source())
 }

@@ -1,0 +1,77 @@
+package bans
+
+import (
+	"context"
+	"net/netip"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
+)
+
+// Calls returns the rows of this part in the table of admin calls.
+func (b *Bans) Calls(await Awaiter) []admincalls.Call {
+	return admincalls.Group("Bans", []admincalls.Call{
+		{
+			Pattern: "GET /v1/bans", ID: "listBans", Roles: admincalls.Readers,
+			Needs:  datastate.Incomplete,
+			About:  "List the active bans.",
+			Result: []api.Ban{},
+			Handle: admincalls.Show(b.Bans),
+		},
+		{
+			Pattern: "POST /v1/bans", ID: "addBan", Roles: admincalls.Write,
+			Needs:  datastate.Empty,
+			About:  "Ban an address or network on all nodes. The ban replaces an earlier ban of the same network.",
+			Params: admincalls.WaitParams(),
+			Body:   api.BanRequest{}, Result: api.Ban{},
+			Statuses: admincalls.Statuses{
+				409: "The mesh has the maximum number of bans.",
+				422: "The network or the duration is invalid.",
+				507: admincalls.DiskFull,
+			},
+			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.BanRequest) (any, error) {
+				ban, err := b.Ban(ask, r.Caller.Name)
+				if err != nil {
+					return nil, err
+				}
+				return await.confirm(r, ban)
+			}),
+		},
+		{
+			Pattern: "POST /v1/bans/remove", ID: "removeBan", Roles: admincalls.Write,
+			Needs:  datastate.Incomplete,
+			About:  "Lift a ban before it ends.",
+			Params: admincalls.WaitParams(),
+			Body:   api.UnbanRequest{}, Result: api.Ban{},
+			Statuses: admincalls.Statuses{
+				404: "The network is not banned.",
+				422: "The network is invalid.",
+				507: admincalls.DiskFull,
+			},
+			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.UnbanRequest) (any, error) {
+				ban, err := b.Unban(ask.CIDR, r.Caller.Name)
+				if err != nil {
+					return nil, err
+				}
+				return await.confirm(r, ban)
+			}),
+		},
+	})
+}
+
+// Awaiter waits until other nodes have saved the last change of a network's ban.
+type Awaiter func(ctx context.Context, network netip.Prefix, o api.WaitOptions) api.Confirmations
+
+// confirm adds the confirmations of other nodes to a changed ban, if the query asks for them.
+func (await Awaiter) confirm(r *admincalls.Request, changed api.Ban) (api.Ban, error) {
+	o := admincalls.WaitOptions(r.Query)
+	if o.Wait == "" {
+		return changed, nil
+	}
+	network, err := netip.ParsePrefix(changed.CIDR)
+	if err == nil {
+		changed.Wait = new(await(r.Context(), network, o))
+	}
+	return changed, err
+}
