@@ -102,7 +102,7 @@ func servedBy(t *testing.T, s *Server, ln net.Listener, c net.Conn, spec *routet
 	if err := problems.Err(); err != nil {
 		t.Fatal(err)
 	}
-	s.Publish(table)
+	s.Publish(table, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(ctx, Listener{Name: "http", Listener: ln}) }()

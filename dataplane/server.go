@@ -156,7 +156,7 @@ func New(cfg Config, log zerolog.Logger, reg prometheus.Registerer) *Server {
 	s.initFeatures()
 	s.initSteps()
 	empty, _ := routetable.Compile(&routetable.Spec{}) // an empty table is valid
-	s.Publish(empty)
+	s.Publish(empty, nil)
 	return s
 }
 
@@ -222,8 +222,6 @@ func (s *Server) initSteps() {
 	if c := s.cfg.Credentials; c != nil {
 		s.tables.Auth.Keys = c.Keys
 		s.tables.Auth.Users = c.Users
-	}
-	if c, ok := s.cfg.Credentials.(SharedSecrets); ok {
 		s.tables.Auth.SharedSecret = c.SharedSecret
 	}
 	s.responder.Log = s.log

@@ -157,10 +157,6 @@ type Credentials interface {
 	Keys(source string) *auth.Keys
 	// Users returns the users of a password file.
 	Users(file string) *auth.Users
-}
-
-// SharedSecrets is implemented by Credentials that also have the shared secrets of token issuers.
-type SharedSecrets interface {
 	// SharedSecret returns the keys for the secret in a file or in a secret of the mesh.
 	SharedSecret(location string) *auth.Keys
 }

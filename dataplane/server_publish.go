@@ -11,11 +11,6 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// Publish makes t the route table of all requests that begin from now on. Endpoints
-// that are in both tables keep their connections, breakers and counters. Connections to
-// the others are closed as soon as they are idle. It is safe for concurrent use.
-func (s *Server) Publish(t *routetable.Table) { s.PublishWithTrial(t, nil) }
-
 // Trial is a route table that some clients get instead of the one in use.
 type Trial live.TrialTable
 
@@ -23,8 +18,11 @@ type Trial live.TrialTable
 // begin with x-meshgw-, endpoints do not get it.
 const PreviewHeader = match.PreviewHeader
 
-// PublishWithTrial is Publish while a trial is running. t is nil after its end.
-func (s *Server) PublishWithTrial(table *routetable.Table, t *Trial) {
+// Publish makes table the route table of all requests that begin from now on. Endpoints
+// that are in both tables keep their connections, breakers and counters. Connections to
+// the others are closed as soon as they are idle. It is safe for concurrent use.
+// t is the running trial, or nil.
+func (s *Server) Publish(table *routetable.Table, t *Trial) {
 	s.publishMu.Lock()
 	defer s.publishMu.Unlock()
 	s.tables.WatchNames(table, (*live.TrialTable)(t))
@@ -70,7 +68,7 @@ func (s *Server) republish() {
 	s.publish(s.table.Load().Source())
 }
 
-// publish does the work of PublishWithTrial. The caller holds s.publishMu.
+// publish does the work of Publish. The caller holds s.publishMu.
 func (s *Server) publish(t *routetable.Table, onTrial *live.TrialTable) {
 	old := s.table.Load()
 	next := s.tables.Build(t, onTrial, old)

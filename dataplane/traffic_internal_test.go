@@ -44,7 +44,7 @@ func TestAForwardedRequestIsCountedOnce(t *testing.T) {
 	if err := problems.Err(); err != nil {
 		t.Fatal(err)
 	}
-	s.Publish(table)
+	s.Publish(table, nil)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

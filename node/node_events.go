@@ -43,12 +43,12 @@ func (n *Node) publishTables() {
 	s := n.trials.Serving(table)
 	if s == nil {
 		n.features.prepare(table, nil)
-		n.plane.Publish(table)
+		n.plane.Publish(table, nil)
 		n.credentials.Retain(table)
 		return
 	}
 	n.features.prepare(table, s.Table)
-	n.plane.PublishWithTrial(table, &dataplane.Trial{
+	n.plane.Publish(table, &dataplane.Trial{
 		Ref:     s.Ref,
 		Table:   s.Table,
 		All:     s.All,
@@ -57,7 +57,7 @@ func (n *Node) publishTables() {
 		Preview: s.Preview,
 		Counter: s.Counter,
 	})
-	n.credentials.RetainAll(table, s.Table)
+	n.credentials.Retain(table, s.Table)
 }
 
 // memberChanged saves the peers at once, because a node without seeds could not rejoin after a

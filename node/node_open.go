@@ -295,7 +295,7 @@ func (n *Node) createDataPlane() {
 	n.features.connect(n.plane.Proxy())
 	n.features.registerMetrics(n.observability.registry)
 	n.features.prepare(current, nil)
-	n.plane.Publish(current)
+	n.plane.Publish(current, nil)
 	n.credentials.Retain(current)
 	n.automatic.setRoutes(current)
 	n.regionLinks = regions.NewLinks(regions.LinksConfig{

@@ -1,5 +1,9 @@
 package routetable
 
+import (
+	"github.com/meshgw/meshgw/routetable/loginspec"
+)
+
 // Users read the comments of the route file's types. See object.go for how to write them.
 
 // CIDRs is a list of client networks.
@@ -26,10 +30,10 @@ type Auth struct {
 	Forward *ForwardAuth `json:"forward,omitempty"`
 
 	// Logs users in at an OpenID Connect provider (single sign-on).
-	Login *Login `json:"login,omitempty"`
+	Login *loginspec.Login `json:"login,omitempty"`
 
 	// Accepts a bearer token that its issuer confirms (token introspection).
-	Introspect *Introspect `json:"introspect,omitempty"`
+	Introspect *loginspec.Introspect `json:"introspect,omitempty"`
 }
 
 // JWT accepts requests with a valid JSON Web Token in the header `Authorization: Bearer TOKEN`. The token must have

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/meshgw/meshgw/internal/text/values"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
 	"github.com/meshgw/meshgw/test/docpage"
@@ -81,9 +82,9 @@ func allBlocks() (all []*block) {
 // valueType names the type of a key's value. inner is the type of the block in it, if there is one.
 func valueType(t reflect.Type) (name string, inner reflect.Type) {
 	switch t {
-	case reflect.TypeFor[routetable.Duration](), reflect.TypeFor[routetable.FeatureDuration]():
+	case reflect.TypeFor[routetable.Duration](), reflect.TypeFor[values.Duration]():
 		return "duration", nil
-	case reflect.TypeFor[routetable.Bytes](), reflect.TypeFor[routetable.FeatureBytes]():
+	case reflect.TypeFor[routetable.Bytes](), reflect.TypeFor[values.Bytes]():
 		return "size", nil
 	case reflect.TypeFor[routetable.Rate]():
 		return "rate", nil

@@ -5,11 +5,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/meshgw/meshgw/internal/text/values"
-	"github.com/meshgw/meshgw/routetable/cachespec"
 	"github.com/meshgw/meshgw/routetable/check"
-	"github.com/meshgw/meshgw/routetable/loginspec"
-	"github.com/meshgw/meshgw/routetable/staticfilesspec"
 )
 
 // featureConfig is the configuration of a feature: a field of Route or Auth that points to a struct
@@ -150,22 +146,3 @@ func (v *validator) rejectForwardingKeys(r *Route, action, reason string) {
 		}
 	}
 }
-
-// The configuration types of features are declared in internal packages. Other programs build routes
-// with these aliases.
-type (
-	// FeatureDuration is Duration in the configuration of a feature.
-	FeatureDuration = values.Duration
-	// FeatureBytes is Bytes in the configuration of a feature.
-	FeatureBytes = values.Bytes
-	// Files serves static files from a directory.
-	Files = staticfilesspec.Files
-	// AccelRedirect sends the files that an upstream names in X-Accel-Redirect.
-	AccelRedirect = staticfilesspec.AccelRedirect
-	// Cache stores the responses of a route's upstream.
-	Cache = cachespec.Cache
-	// Login logs users in at an OpenID Connect provider.
-	Login = loginspec.Login
-	// Introspect accepts the bearer tokens that their issuer confirms.
-	Introspect = loginspec.Introspect
-)

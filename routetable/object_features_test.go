@@ -1,12 +1,10 @@
 package routetable_test
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/test/repo"
 )
 
@@ -32,28 +30,4 @@ func specComments(t *testing.T) map[string]string {
 		}
 	}
 	return all
-}
-
-func TestOtherProgramsCanNameEveryTypeOfARouteFile(t *testing.T) {
-	t.Parallel()
-	aliases, seen := commentsOf(t, "object_features.go"), map[reflect.Type]bool{}
-	var visit func(reflect.Type)
-	visit = func(typ reflect.Type) {
-		if seen[typ] {
-			return
-		}
-		seen[typ] = true
-		if _, has := aliases[typ.Name()]; !has && strings.HasSuffix(typ.PkgPath(), "spec") {
-			t.Errorf("object_features.go has no alias %s for %v", typ.Name(), typ)
-		}
-		switch typ.Kind() {
-		case reflect.Pointer, reflect.Slice, reflect.Map:
-			visit(typ.Elem())
-		case reflect.Struct:
-			for f := range typ.Fields() {
-				visit(f.Type)
-			}
-		}
-	}
-	visit(reflect.TypeFor[routetable.Spec]())
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/meshgw/meshgw/internal/text/values"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/test/docpage"
 )
@@ -67,9 +68,9 @@ func (s *schemas) withShortForms(t reflect.Type, long object) object {
 	}
 	const decimal = `[0-9]+(\.[0-9]+)?`
 	switch t {
-	case reflect.TypeFor[routetable.Duration](), reflect.TypeFor[routetable.FeatureDuration]():
+	case reflect.TypeFor[routetable.Duration](), reflect.TypeFor[values.Duration]():
 		return text("Days", decimal+`d(`+decimal+`(ns|us|µs|ms|s|m|h))*`)
-	case reflect.TypeFor[routetable.Bytes](), reflect.TypeFor[routetable.FeatureBytes]():
+	case reflect.TypeFor[routetable.Bytes](), reflect.TypeFor[values.Bytes]():
 		return text("OtherSize", decimal+` ?([kKmMgGtT][iI]?)?[bB]`)
 	case reflect.TypeFor[routetable.Rate]():
 		return text("OtherRate", `[0-9]+r? */ *([0-9]* *(s|secs?|seconds?|m|mins?|minutes?|h|hr|hours?|d|days?)|(`+decimal+`(ms|s|m|h|d))+)`)
@@ -101,9 +102,9 @@ func (s *schemas) of(t reflect.Type) object { return s.withShortForms(t, s.longF
 func (s *schemas) longForm(t reflect.Type) object {
 	const reference = `|\$\{.*`
 	switch t {
-	case reflect.TypeFor[routetable.Duration](), reflect.TypeFor[routetable.FeatureDuration]():
+	case reflect.TypeFor[routetable.Duration](), reflect.TypeFor[values.Duration]():
 		return object{"type": []string{"string", "integer"}, "pattern": `^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0` + reference + `)$`, "minimum": 0, "maximum": 0}
-	case reflect.TypeFor[routetable.Bytes](), reflect.TypeFor[routetable.FeatureBytes]():
+	case reflect.TypeFor[routetable.Bytes](), reflect.TypeFor[values.Bytes]():
 		return object{"type": []string{"string", "integer"}, "pattern": `^([0-9]+(B|KiB|MiB|GiB|TiB)?` + reference + `)$`, "minimum": 0}
 	case reflect.TypeFor[routetable.Rate]():
 		return object{"type": "string", "pattern": `^([0-9]+/([smhd]|month)` + reference + `)$`}

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/meshgw/meshgw/routetable/cachespec"
 	"github.com/meshgw/meshgw/routetable/check"
+	"github.com/meshgw/meshgw/routetable/staticfilesspec"
 )
 
 // Route matches requests and says what happens to them. If several routes match a request, the most specific route
@@ -145,12 +147,12 @@ type Route struct {
 	Created string `json:"created,omitempty"`
 
 	// An action that serves static files from a directory.
-	Files *Files `json:"files,omitempty"`
+	Files *staticfilesspec.Files `json:"files,omitempty"`
 
 	// Stores responses in memory, as far as their headers allow it. Write `cache: {}` to use the defaults. It requires
 	// `upstream` or `split`.
 	// Default: off.
-	Cache *Cache `json:"cache,omitempty"`
+	Cache *cachespec.Cache `json:"cache,omitempty"`
 
 	// The names of the warnings about this route that are not reported. A warning shows its name in brackets.
 	IgnoreWarnings []string `json:"ignore_warnings,omitempty"`
@@ -203,7 +205,7 @@ type Route struct {
 	// Sends the file that the upstream names in the header X-Accel-Redirect, instead of the upstream's response. It
 	// requires `upstream` or `split`, and cannot be combined with `cache`.
 	// Default: the header is passed on to the client.
-	AccelRedirect *AccelRedirect `json:"accel_redirect,omitempty"`
+	AccelRedirect *staticfilesspec.AccelRedirect `json:"accel_redirect,omitempty"`
 
 	// The upstream for the tenants of each cell. It alone decides for a tenant that has a cell, so a tenant whose cell is
 	// not listed gets 503. It requires `plans` or `tenants`, and stands beside `upstream` or `split`, or in their place.

@@ -40,13 +40,11 @@ func (x *Exchange) RejectOverloaded(m *metrics.Requests, reason, detail string) 
 
 // OutOfMemory is the error for a request that does not fit into the memory budget.
 func OutOfMemory() problem.Error {
-	return problem.Error{Code: problem.Overloaded, Detail: outOfMemory}
+	return problem.Error{Code: problem.Overloaded, Detail: "The gateway is out of memory.", OutOfMemory: true}
 }
 
-const outOfMemory = "The gateway is out of memory."
-
 // IsOutOfMemory reports whether the request was rejected with OutOfMemory.
-func (r *Result) IsOutOfMemory() bool { return r.Problem != nil && r.Problem.Detail == outOfMemory }
+func (r *Result) IsOutOfMemory() bool { return r.Problem != nil && r.Problem.OutOfMemory }
 
 // Misdirected is the error for a request that must not use a connection that was opened for another host.
 func Misdirected() problem.Error {

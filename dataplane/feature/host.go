@@ -109,5 +109,5 @@ type Limiter interface {
 	billing.Limiter
 	Name(k quota.Key, subject string)
 	Take(asks []quota.Cost) quota.Decision
-	Wait(t quota.Ticket, gone func() bool) quota.Decision
+	Wait(t quota.Ticket, gone func() bool, wake <-chan struct{}) quota.Decision
 }

@@ -22,10 +22,6 @@ type EndpointSets interface {
 	// Find returns the parts of a set; nil if there is none. A slice is never modified, so a change of the set
 	// returns another slice.
 	Find(name string) []endpointset.Part
-}
-
-// setHistory is implemented by EndpointSets that remember removed parts.
-type setHistory interface {
 	// HasExisted reports whether a set has or had a part in a region.
 	HasExisted(name, region string) bool
 }
@@ -167,10 +163,9 @@ func (a *AddressBook) onlyNodes(service *routetable.CompiledUpstream, region str
 // hadSetIn reports whether an endpoint set of a service has ever had a part in a region. The sets are replicated, so a
 // node knows that even if it has started after the part was emptied or removed.
 func (a *AddressBook) hadSetIn(service *routetable.CompiledUpstream, region string) bool {
-	history, ok := a.EndpointSets.(setHistory)
-	return ok && slices.ContainsFunc(service.Endpoints, func(address routetable.Address) bool {
+	return a.EndpointSets != nil && slices.ContainsFunc(service.Endpoints, func(address routetable.Address) bool {
 		isElsewhere := address.Region != "" && address.Region != region
-		return address.Set && !isElsewhere && history.HasExisted(address.Host, region)
+		return address.Set && !isElsewhere && a.EndpointSets.HasExisted(address.Host, region)
 	})
 }
 

@@ -24,11 +24,10 @@ func (p *Table) IdentifyAPIKey(
 
 func (p *Table) identifyHash(rule *routetable.CompiledRoute, sum [32]byte) (*Tenant, credentials.KeyLabel) {
 	t := p.tenantByHash(rule, sum)
-	labeler, hasLabels := p.stored.(credentials.KeyLabeler)
-	if !hasLabels || len(rule.Plans) == 0 || (t != nil && !t.IsStored()) {
+	if p.stored == nil || len(rule.Plans) == 0 || (t != nil && !t.IsStored()) {
 		return t, credentials.KeyLabel{}
 	}
-	label := labeler.LabelOf(sum)
+	label := p.stored.LabelOf(sum)
 	if t != nil {
 		// The key may have expired since the first lookup.
 		return t, credentials.KeyLabel{Tenant: t.Name, Name: label.Name}

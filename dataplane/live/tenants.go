@@ -1,6 +1,7 @@
 package live
 
 import (
+	"github.com/meshgw/meshgw/dataplane/credentials"
 	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -14,22 +15,21 @@ type StoredTenants interface {
 
 	// IsRevoked reports whether a key with this SHA-256 has been revoked.
 	IsRevoked(sum [32]byte) bool
-}
 
-// namedTenants is an optional interface of StoredTenants, with the same rules.
-type namedTenants interface {
 	// ByName returns the tenant with a name, or nil.
 	ByName(name string) *Tenant
+
+	// LabelOf returns the label of the key with this SHA-256. It is zero if the key is unknown or revoked.
+	LabelOf(sum [32]byte) credentials.KeyLabel
 }
 
 // StoredTenant returns the stored tenant with a name. It returns nil if there is none, or if the route also knows a
 // tenant of the route table by that name.
 func (p *Table) StoredTenant(rule *routetable.CompiledRoute, name string) *Tenant {
-	stored, ok := p.stored.(namedTenants)
-	if !ok || p.Compiled.TenantsOf(rule).ByName(name) != nil {
+	if p.stored == nil || p.Compiled.TenantsOf(rule).ByName(name) != nil {
 		return nil
 	}
-	return stored.ByName(name)
+	return p.stored.ByName(name)
 }
 
 // TenantByAPIKey returns the tenant that a route knows by the value of an API key header, or nil. header is the name of

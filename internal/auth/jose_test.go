@@ -54,7 +54,7 @@ func TestTokensOfAnotherLibraryVerify(t *testing.T) {
 		}
 		keys := new(auth.Keys)
 		keys.Set(set)
-		if _, err := keys.Verify(start, []byte(token), policy(t, alg)); err != nil {
+		if _, err := keys.Verify(verified, start, []byte(token), policy(t, alg)); err != nil {
 			t.Errorf("%s: %v", alg, err)
 		}
 	}
@@ -80,7 +80,7 @@ func TestAShortSaltIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := i.verify.Verify(start, []byte(swapSignature(token, signature)), policy(t, "PS256")); !errors.Is(err, auth.ErrSignature) {
+	if _, err := i.verify.Verify(verified, start, []byte(swapSignature(token, signature)), policy(t, "PS256")); !errors.Is(err, auth.ErrSignature) {
 		t.Errorf("got %v, want ErrSignature", err)
 	}
 }

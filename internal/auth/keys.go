@@ -17,9 +17,8 @@ type Keys struct {
 // generation is a key set with the tokens that it has verified. A new key set finds none of
 // the cached tokens, so that tokens of a removed key are no longer valid.
 type generation struct {
-	set   *KeySet
-	id    uint64      // unique in the process; see cacheKey
-	cache fixedTokens // for callers without a cache of their own
+	set *KeySet
+	id  uint64 // unique in the process; see cacheKey
 }
 
 // Set replaces the key set. It keeps the cache if the new key set is the same.
@@ -57,22 +56,14 @@ func (k *Keys) Reload() bool {
 }
 
 // Verify returns the claims of token if one of the keys has signed it and p accepts it at
-// now. It does not allocate for a token that it has verified before.
-func (k *Keys) Verify(now time.Time, token []byte, p *Policy) (*Token, error) {
-	return k.VerifyWith(nil, now, token, p)
-}
-
-// VerifyWith is Verify with the caller's cache, which many Keys may share. If cache is nil, k caches 4,096 tokens itself.
-func (k *Keys) VerifyWith(cache TokenCache, now time.Time, token []byte, p *Policy) (*Token, error) {
+// now. It does not allocate for a token that is in the cache, which many Keys may share.
+func (k *Keys) Verify(cache TokenCache, now time.Time, token []byte, p *Policy) (*Token, error) {
 	g := k.current.Load()
 	switch {
 	case g == nil:
 		return nil, ErrNoKeys
 	case len(token) > MaxTokenSize:
 		return nil, ErrTooLarge
-	}
-	if cache == nil {
-		cache = g.cache
 	}
 	key := g.cacheKey(token)
 	t := cache.Get(key)

@@ -33,7 +33,7 @@ func verifyHMAC(t *testing.T, algorithm jose.SignatureAlgorithm, key []byte, set
 	}
 	var keys auth.Keys
 	keys.Set(set)
-	_, err = keys.Verify(time.Unix(1000, 0), []byte(token), &auth.Policy{Algorithms: algorithms})
+	_, err = keys.Verify(verified, time.Unix(1000, 0), []byte(token), &auth.Policy{Algorithms: algorithms})
 	return err
 }
 

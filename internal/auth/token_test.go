@@ -146,22 +146,22 @@ func TestEveryAlgorithmVerifiesItsOwnTokensAlone(t *testing.T) {
 	for _, alg := range all {
 		token := []byte(i.token(alg, nil, good()))
 		for range 2 { // the second time from the cache
-			if _, err := i.verify.Verify(start, token, policy(t, alg)); err != nil {
+			if _, err := i.verify.Verify(verified, start, token, policy(t, alg)); err != nil {
 				t.Errorf("%s: %v", alg, err)
 			}
 		}
-		if _, err := i.verify.Verify(start, []byte(i.token(alg, map[string]any{"kid": nil}, good())), policy(t, alg)); err != nil {
+		if _, err := i.verify.Verify(verified, start, []byte(i.token(alg, map[string]any{"kid": nil}, good())), policy(t, alg)); err != nil {
 			t.Errorf("%s without kid: %v", alg, err)
 		}
 		for _, other := range all {
 			if other == alg {
 				continue
 			}
-			if _, err := i.verify.Verify(start, token, policy(t, other)); !errors.Is(err, auth.ErrAlgorithm) {
+			if _, err := i.verify.Verify(verified, start, token, policy(t, other)); !errors.Is(err, auth.ErrAlgorithm) {
 				t.Errorf("%s where %s is asked for: got %v", alg, other, err)
 			}
 			swapped := i.token(alg, map[string]any{"alg": other}, good())
-			if _, err := i.verify.Verify(start, []byte(swapped), policy(t, other)); err == nil {
+			if _, err := i.verify.Verify(verified, start, []byte(swapped), policy(t, other)); err == nil {
 				t.Errorf("%s signature under the name of %s was admitted", alg, other)
 			}
 		}
@@ -195,7 +195,7 @@ func TestWhatATokenSaysDecides(t *testing.T) {
 		{"no audience", goodBut("aud", nil), auth.ErrAudience},
 		{"audience as number", goodBut("aud", 7), auth.ErrMalformed},
 	} {
-		_, err := i.verify.Verify(start, []byte(i.token("ES256", nil, c.claims)), policy(t, "ES256"))
+		_, err := i.verify.Verify(verified, start, []byte(i.token("ES256", nil, c.claims)), policy(t, "ES256"))
 		if !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
 		}
@@ -241,7 +241,7 @@ func TestForgedTokensAreRefused(t *testing.T) {
 		{"empty", "", auth.ErrMalformed},
 		{"too long", ok + strings.Repeat("A", auth.MaxTokenSize), auth.ErrTooLarge},
 	} {
-		if _, err := i.verify.Verify(start, []byte(c.token), policy(t, "RS256", "ES256")); !errors.Is(err, c.want) {
+		if _, err := i.verify.Verify(verified, start, []byte(c.token), policy(t, "RS256", "ES256")); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
 		}
 	}
@@ -261,20 +261,20 @@ func TestATokenLastsAsLongAsItsKey(t *testing.T) {
 	i := newIssuer()
 	keys := new(auth.Keys)
 	token := []byte(i.token("EdDSA", nil, good()))
-	if _, err := keys.Verify(start, token, policy(t, "EdDSA")); !errors.Is(err, auth.ErrNoKeys) || keys.Ready() {
+	if _, err := keys.Verify(verified, start, token, policy(t, "EdDSA")); !errors.Is(err, auth.ErrNoKeys) || keys.Ready() {
 		t.Fatalf("without keys: %v", err)
 	}
 	set, _ := auth.ParseKeySet(i.keySet)
 	keys.Set(set)
-	if _, err := keys.Verify(start, token, policy(t, "EdDSA")); err != nil || !keys.Ready() {
+	if _, err := keys.Verify(verified, start, token, policy(t, "EdDSA")); err != nil || !keys.Ready() {
 		t.Fatal(err)
 	}
-	if _, err := keys.Verify(start.Add(time.Hour), token, policy(t, "EdDSA")); !errors.Is(err, auth.ErrExpired) {
+	if _, err := keys.Verify(verified, start.Add(time.Hour), token, policy(t, "EdDSA")); !errors.Is(err, auth.ErrExpired) {
 		t.Fatalf("a token that was admitted before: got %v, want ErrExpired", err)
 	}
 	only, _ := auth.ParseKeySet([]byte(strings.ReplaceAll(string(i.keySet), `"ed"`, `"another"`)))
 	keys.Set(only)
-	if _, err := keys.Verify(start, token, policy(t, "EdDSA")); !errors.Is(err, auth.ErrUnknownKey) {
+	if _, err := keys.Verify(verified, start, token, policy(t, "EdDSA")); !errors.Is(err, auth.ErrUnknownKey) {
 		t.Fatalf("its key is gone: got %v", err)
 	}
 }
@@ -284,7 +284,7 @@ func TestClaimsAreTexts(t *testing.T) {
 	claims := good()
 	claims["groups"] = []any{"a", 7, true, nil, []string{"x"}}
 	claims["n"], claims["o"], claims["z"] = 12.50, map[string]any{"a": 1}, nil
-	token, err := i.verify.Verify(start, []byte(i.token("ES384", nil, claims)), policy(t, "ES384"))
+	token, err := i.verify.Verify(verified, start, []byte(i.token("ES384", nil, claims)), policy(t, "ES384"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -371,7 +371,7 @@ func TestEd25519IsEdDSAByItsNewName(t *testing.T) {
 	renamed.Set(set)
 	for _, keys := range []*auth.Keys{i.verify, &renamed} {
 		for _, name := range []string{"EdDSA", "Ed25519"} {
-			if _, err := keys.Verify(start, newer, policy(t, name)); err != nil {
+			if _, err := keys.Verify(verified, start, newer, policy(t, name)); err != nil {
 				t.Errorf("%s is accepted: %v", name, err)
 			}
 		}
@@ -392,12 +392,12 @@ func TestANewKeyIsLookedForOnlyIfItCouldHelp(t *testing.T) {
 		{"expired", goodBut("exp", start.Unix()-600), auth.ErrExpired},
 		{"of another issuer", goodBut("iss", "https://other"), auth.ErrIssuer},
 	} {
-		if _, err := keys.Verify(start, []byte(i.token("EdDSA", nil, c.claims)), policy(t, "EdDSA")); !errors.Is(err, c.want) {
+		if _, err := keys.Verify(verified, start, []byte(i.token("EdDSA", nil, c.claims)), policy(t, "EdDSA")); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
 		}
 	}
 	unnamed := i.token("EdDSA", map[string]any{"kid": nil}, good())
-	if _, err := i.verify.Verify(start, []byte(swapSignature(unnamed, make([]byte, 64))), policy(t, "EdDSA")); !errors.Is(err, auth.ErrUnknownKey) {
+	if _, err := i.verify.Verify(verified, start, []byte(swapSignature(unnamed, make([]byte, 64))), policy(t, "EdDSA")); !errors.Is(err, auth.ErrUnknownKey) {
 		t.Errorf("without kid, signed by no known key: %v", err)
 	}
 }
@@ -414,7 +414,7 @@ func TestATokenSeenBeforeDoesNotAllocate(t *testing.T) {
 	i := newIssuer()
 	token, p := []byte(i.token("RS256", nil, good())), policy(t, "RS256")
 	if n := testing.AllocsPerRun(100, func() {
-		if _, err := i.verify.Verify(start, token, p); err != nil {
+		if _, err := i.verify.Verify(verified, start, token, p); err != nil {
 			t.Fatal(err)
 		}
 	}); n != 0 {
@@ -431,8 +431,8 @@ func FuzzToken(f *testing.F) {
 	f.Add(b64([]byte(`{"alg":"none"}`)) + ".e30.")
 	p := policy(f, "RS256", "ES256", "EdDSA")
 	f.Fuzz(func(t *testing.T, token string) {
-		_, err := i.verify.Verify(start, []byte(token), p)
-		if _, again := i.verify.Verify(start, []byte(token), p); (err == nil) != (again == nil) {
+		_, err := i.verify.Verify(verified, start, []byte(token), p)
+		if _, again := i.verify.Verify(verified, start, []byte(token), p); (err == nil) != (again == nil) {
 			t.Errorf("%q: first %v, then %v", token, err, again)
 		}
 		if end := strings.LastIndexByte(token, '.'); err == nil && !i.signed(token[:end], token[end+1:]) {
@@ -461,7 +461,7 @@ func FuzzClaims(f *testing.F) {
 	f.Fuzz(func(t *testing.T, claims string) {
 		message := b64([]byte(`{"alg":"EdDSA"}`)) + "." + b64([]byte(claims))
 		token := message + "." + b64(i.sign("EdDSA", []byte(message)))
-		if _, err := i.verify.Verify(start, []byte(token), p); err == nil && !json.Valid([]byte(claims)) {
+		if _, err := i.verify.Verify(verified, start, []byte(token), p); err == nil && !json.Valid([]byte(claims)) {
 			t.Errorf("admitted %q", claims)
 		}
 	})
@@ -487,7 +487,7 @@ func BenchmarkToken(b *testing.B) {
 		b.Run("alg="+alg+"/seen=true", func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, err := i.verify.Verify(start, token, p); err != nil {
+				if _, err := i.verify.Verify(verified, start, token, p); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -498,7 +498,7 @@ func BenchmarkToken(b *testing.B) {
 			b.ReportAllocs()
 			for keys := new(auth.Keys); b.Loop(); set, other = other, set {
 				keys.Set(set) // empties the cache
-				if _, err := keys.Verify(start, token, p); err != nil {
+				if _, err := keys.Verify(verified, start, token, p); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -517,7 +517,7 @@ func TestClaimsThatAreDecodedOneByOneAgreeWithAllAtOnce(t *testing.T) {
 	if err != nil || !slices.Equal(all["a.b"], []string{"dotted"}) {
 		t.Fatalf("got %v with the error %v", all, err)
 	}
-	token, err := i.verify.Verify(start, []byte(i.token("EdDSA", nil, claims)), policy(t, "EdDSA"))
+	token, err := i.verify.Verify(verified, start, []byte(i.token("EdDSA", nil, claims)), policy(t, "EdDSA"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -546,7 +546,7 @@ func TestASharedCacheGivesATokenOnlyToTheKeysThatVerifiedIt(t *testing.T) {
 	}
 	keys := new(auth.Keys) // all tests share i.verify, so it must keep its keys
 	keys.Set(own)
-	if _, err := keys.VerifyWith(cache, start, token, p); err != nil || len(cache) != 1 {
+	if _, err := keys.Verify(cache, start, token, p); err != nil || len(cache) != 1 {
 		t.Fatalf("%d tokens are cached, and the error is %v", len(cache), err)
 	}
 	public, _, _ := ed25519.GenerateKey(nil)
@@ -556,11 +556,11 @@ func TestASharedCacheGivesATokenOnlyToTheKeysThatVerifiedIt(t *testing.T) {
 	}
 	other := new(auth.Keys)
 	other.Set(set)
-	if _, err := other.VerifyWith(cache, start, token, p); err == nil {
+	if _, err := other.Verify(cache, start, token, p); err == nil {
 		t.Error("another issuer's keys accepted the token")
 	}
 	keys.Set(set)
-	if _, err := keys.VerifyWith(cache, start, token, p); err == nil {
+	if _, err := keys.Verify(cache, start, token, p); err == nil {
 		t.Error("the token outlived its key")
 	}
 }

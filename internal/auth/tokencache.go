@@ -15,20 +15,10 @@ type TokenCache interface {
 	Put(key [32]byte, t *Token, size int, expires time.Time)
 }
 
-// cachedTokens is the capacity of fixedTokens.
-const cachedTokens = 4096
-
-// fixedTokens is a TokenCache of a fixed size.
-type fixedTokens struct{ *cache[Token] }
-
-func (c fixedTokens) Get(key [32]byte) *Token { return c.get(key) }
-
-func (c fixedTokens) Put(key [32]byte, t *Token, _ int, _ time.Time) { c.put(key, t) }
-
 var generations atomic.Uint64
 
 func newGeneration(set *KeySet) *generation {
-	return &generation{set: set, id: generations.Add(1), cache: fixedTokens{newCache[Token](cachedTokens)}}
+	return &generation{set: set, id: generations.Add(1)}
 }
 
 // cacheKey returns a key under which only g finds the token. The cache holds only this hash, not the token.

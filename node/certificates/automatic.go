@@ -128,7 +128,7 @@ func New(
 		asker:    newAsker(now, log),
 		waiting:  make(chan struct{}, maxWaiting),
 	}
-	a.SetRoutes(nil)
+	a.setNames(newNames(a.selected, nil))
 	a.challenges = newChallenges(func(ctx context.Context, question string) string { return a.mesh.Ask(ctx, question) })
 	a.store = issuance.NewStore(cfg.ACME.Directory, func() {
 		loop.Wake(a.wake)
@@ -195,12 +195,8 @@ func (a *Automatic) File() *saved.File { return a.file }
 // Connect sets how to reach the other nodes. It has to be called before Run.
 func (a *Automatic) Connect(mesh Mesh) { a.mesh = mesh }
 
-// SetRoutes replaces the routes whose hosts get certificates.
-func (a *Automatic) SetRoutes(rules []*routetable.CompiledRoute) {
-	a.setNames(newNames(a.selected, rules))
-}
-
-// SetTable is like SetRoutes, but also covers the routes of the table's listeners with tls.auto.
+// SetTable replaces the routes whose hosts get certificates. They include the routes of the table's listeners with
+// tls.auto.
 func (a *Automatic) SetTable(table *routetable.Table) {
 	a.setNames(newNames(a.selected, table.CompiledRoutes(), table.Listeners()...))
 }

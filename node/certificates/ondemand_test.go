@@ -40,7 +40,7 @@ func startHosting(t *testing.T, lifetime time.Duration, members ...string) *host
 	h.status.Store(http.StatusOK)
 	h.prepare = func(a *Automatic) {
 		a.AskThrough(h)
-		a.SetRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", TLSAsk: "http://app.test/allowed?key=secret"}}})
+		a.setRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", TLSAsk: "http://app.test/allowed?key=secret"}}})
 	}
 	for _, name := range members {
 		h.start(name)
@@ -233,7 +233,7 @@ func TestForgetRemovesANameAndSaysWhyItCannot(t *testing.T) {
 		if _, err := a.Forget("Shop.Customer.example."); err != nil || a.Certificate(customer) != nil {
 			t.Errorf("the name is still served: %v", err)
 		}
-		a.SetRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", Hosts: []string{"own.example"}}}})
+		a.setRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", Hosts: []string{"own.example"}}}})
 		for name, want := range map[string]int{customer: http.StatusNotFound, "": http.StatusNotFound, "own.example": http.StatusConflict} {
 			_, err := a.Forget(name)
 			if problem, ok := errors.AsType[*api.Problem](err); !ok || problem.Status != want {
@@ -248,9 +248,9 @@ func TestAHostThatLeavesItsRouteKeepsItsCertificateOnDemand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startHosting(t, time.Hour, "a")
 		a := h.running["a"]
-		a.SetRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", Hosts: []string{customer}}}})
+		a.setRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", Hosts: []string{customer}}}})
 		time.Sleep(time.Minute)
-		a.SetRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", TLSAsk: "http://app.test/allowed?key=secret"}}})
+		a.setRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", TLSAsk: "http://app.test/allowed?key=secret"}}})
 		time.Sleep(time.Hour)
 		h.mustGet("a", customer)
 		if h.serial.Load() != 2 || h.calls.Load() != 1 {
@@ -267,7 +267,7 @@ func TestANarrowerRouteStopsRenewalsOnlyWithTLSOff(t *testing.T) {
 			h.mustGet("a", name)
 		}
 		for _, a := range h.running {
-			a.SetRoutes([]*routetable.CompiledRoute{
+			a.setRoutes([]*routetable.CompiledRoute{
 				{Spec: &routetable.Route{TLS: "auto", TLSAsk: "http://app.test/allowed?key=secret"}},
 				{Spec: &routetable.Route{Hosts: []string{customer, "*.big.example"}}},
 				{Spec: &routetable.Route{Hosts: []string{"off.example"}, TLS: "off"}},

@@ -78,11 +78,11 @@ func TestFailedNamesStayBehindOtherNamesAfterAReload(t *testing.T) {
 		for i := range 20 {
 			hosts = append(hosts, fmt.Sprintf("invalid.n%d.example", i))
 		}
-		a.SetRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", Hosts: hosts}}})
+		a.setRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", Hosts: hosts}}})
 		time.Sleep(time.Minute)
 		const late = "zzz.example"
 		ca.outcomes.Store(late, passes)
-		a.SetRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", Hosts: append(hosts, late)}}})
+		a.setRoutes([]*routetable.CompiledRoute{{Spec: &routetable.Route{TLS: "auto", Hosts: append(hosts, late)}}})
 		a.Retry()
 		time.Sleep(1500 * time.Millisecond)
 		if a.Certificate(late) == nil {
@@ -153,7 +153,7 @@ func TestARouteForACustomersDomainKeepsItsCertificateValid(t *testing.T) {
 		ca.outcomes.Store("*.wild.example", fails)
 		ca.mustGet("a", known)
 		ca.mustGet("a", below)
-		ca.running["a"].SetRoutes([]*routetable.CompiledRoute{
+		ca.running["a"].setRoutes([]*routetable.CompiledRoute{
 			{Spec: &routetable.Route{TLS: "auto", TLSAsk: "http://app.test/allowed?key=secret"}},
 			{Spec: &routetable.Route{Hosts: []string{known, added, own, "*.wild.example"}}},
 		})
@@ -327,7 +327,7 @@ func TestTheLimitOnFailedValidationsHidesNeitherTheCauseNorTheBackoff(t *testing
 		ca := startValidatingCA(t, 90*day, withDNS, "a")
 		ca.limitsFailures.Store(true)
 		a := ca.running["a"]
-		a.SetRoutes([]*routetable.CompiledRoute{
+		a.setRoutes([]*routetable.CompiledRoute{
 			{Spec: &routetable.Route{TLS: "auto", TLSAsk: "http://app.test/allowed?key=secret"}},
 			{Spec: &routetable.Route{Hosts: []string{listed}}},
 		})
@@ -350,4 +350,8 @@ func TestTheLimitOnFailedValidationsHidesNeitherTheCauseNorTheBackoff(t *testing
 			}
 		}
 	})
+}
+
+func (a *Automatic) setRoutes(routes []*routetable.CompiledRoute) {
+	a.setNames(newNames(a.selected, routes))
 }

@@ -128,12 +128,9 @@ func nameOf(a routetable.Auth) string {
 	return ""
 }
 
-// Retain drops the sources that table does not use, with their copies on disk. Otherwise
+// Retain drops the sources that none of the tables uses, with their copies on disk. Otherwise
 // a withdrawn key could become valid again with a later route.
-func (s *Store) Retain(table *routetable.Table) { s.RetainAll(table) }
-
-// RetainAll is Retain for several tables that are in use together.
-func (s *Store) RetainAll(tables ...*routetable.Table) {
+func (s *Store) Retain(tables ...*routetable.Table) {
 	used := map[string]bool{}
 	for _, table := range tables {
 		for _, rule := range table.CompiledRoutes() {

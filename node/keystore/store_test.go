@@ -52,7 +52,7 @@ func (s *signer) token() []byte {
 
 func verifies(k *auth.Keys, s *signer) error {
 	algorithms, _ := auth.ParseAlgorithms([]string{"EdDSA"})
-	_, err := k.Verify(time.Now(), s.token(), &auth.Policy{Algorithms: algorithms})
+	_, err := k.Verify(noCache{}, time.Now(), s.token(), &auth.Policy{Algorithms: algorithms})
 	return err
 }
 
@@ -392,3 +392,10 @@ func TestKeysThatCannotBeUsedAreLoggedOnce(t *testing.T) {
 		t.Errorf("logged %s", got)
 	}
 }
+
+// noCache is an auth.TokenCache that drops every token.
+type noCache struct{}
+
+func (noCache) Get([32]byte) *auth.Token { return nil }
+
+func (noCache) Put([32]byte, *auth.Token, int, time.Time) {}

@@ -137,7 +137,7 @@ func TestNothingIsLeftOfARush(t *testing.T) {
 		for i := range 20_000 {
 			asks := []quota.Cost{{Limit: l, Key: a.Key(l, fmt.Append(nil, i))}}
 			if d := a.Take(asks); d.Verdict == quota.Wait {
-				a.Wait(d.Ticket, func() bool { return false })
+				a.Wait(d.Ticket, func() bool { return false }, nil)
 			}
 		}
 		time.Sleep(2 * recordsInterval)

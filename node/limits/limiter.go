@@ -254,12 +254,8 @@ const (
 
 // Wait implements dataplane.Limiter. If the client has gone, the request is cancelled, but
 // it may have been allowed just before: the returned Decision says so.
-func (l *Limiter) Wait(t quota.Ticket, gone func() bool) quota.Decision {
-	return l.WaitOrWake(t, gone, nil)
-}
-
-// WaitOrWake is like Wait, but also calls gone whenever it receives from wake.
-func (l *Limiter) WaitOrWake(t quota.Ticket, gone func() bool, wake <-chan struct{}) quota.Decision {
+// It also calls gone whenever it receives from wake, which may be nil.
+func (l *Limiter) Wait(t quota.Ticket, gone func() bool, wake <-chan struct{}) quota.Decision {
 	d := l.awaitNext(t, gone, wake)
 	l.complete(&d)
 	return d

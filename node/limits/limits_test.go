@@ -174,7 +174,7 @@ func (n *node) offer(l *quota.Limit) bool {
 	asks := []quota.Cost{{Limit: l, Key: n.Key(l, nil)}}
 	d := n.Take(asks)
 	if d.Verdict == quota.Wait {
-		d = n.Wait(d.Ticket, func() bool { return false })
+		d = n.Wait(d.Ticket, func() bool { return false }, nil)
 	}
 	return d.Verdict == quota.Allow
 }
@@ -363,7 +363,7 @@ func TestWaitEndsWhenTheClientHasGone(t *testing.T) {
 				continue
 			}
 			began := time.Now()
-			d = a.Wait(d.Ticket, func() bool { return true })
+			d = a.Wait(d.Ticket, func() bool { return true }, nil)
 			if d.Verdict == quota.Allow {
 				a.Release(asks)
 			}

@@ -19,7 +19,7 @@ func (n *node) offerKeys(t *testing.T, l *quota.Limit, first, count int) {
 	for i := range count {
 		d := n.Take([]quota.Cost{{Limit: l, Key: n.Key(l, []byte(strconv.Itoa(first+i)))}})
 		if d.Verdict == quota.Wait {
-			d = n.Wait(d.Ticket, func() bool { return false })
+			d = n.Wait(d.Ticket, func() bool { return false }, nil)
 		}
 		if d.Verdict != quota.Allow {
 			t.Fatalf("the request of key %d gets %+v", first+i, d)

@@ -207,7 +207,7 @@ func (f *fleet) send(l *quota.Limit, admitted []int, requestsOf func(tenant int)
 				ask := quota.Cost{Limit: l, Key: keyOf(r, tenant)}
 				d := r.Take([]quota.Cost{ask})
 				if d.Verdict == quota.Wait {
-					d = r.Wait(d.Ticket, func() bool { return false })
+					d = r.Wait(d.Ticket, func() bool { return false }, nil)
 				}
 				if d.Verdict == quota.Allow {
 					admitted[tenant]++
@@ -427,7 +427,7 @@ func TestARefundGoesToTheMonthOfItsReservation(t *testing.T) {
 			call := func(key quota.Key, charge quota.Charge, cost int64) {
 				d := r.Take([]quota.Cost{{Limit: l, Key: key, Charge: charge, Amount: cost}})
 				if d.Verdict == quota.Wait {
-					r.Wait(d.Ticket, func() bool { return false })
+					r.Wait(d.Ticket, func() bool { return false }, nil)
 				}
 			}
 			lastMonth := r.keyOf(l, 0)

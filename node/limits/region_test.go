@@ -45,7 +45,7 @@ func (n *node) decide(limits ...*quota.Limit) quota.Decision {
 // outcome waits for each engine that delays a request.
 func (n *node) outcome(d quota.Decision, gone func() bool) quota.Decision {
 	for d.Verdict == quota.Wait {
-		d = n.Wait(d.Ticket, gone)
+		d = n.Wait(d.Ticket, gone, nil)
 	}
 	return d
 }
@@ -159,7 +159,7 @@ func TestEachWaitOfARequestNamesTheLimitThatHasCausedIt(t *testing.T) {
 		d := eu[0].Take(eu[0].asks(mesh, regional))
 		for d.Verdict == quota.Wait {
 			delaying = append(delaying, d.Limit.Name)
-			d = eu[0].Wait(d.Ticket, func() bool { return false })
+			d = eu[0].Wait(d.Ticket, func() bool { return false }, nil)
 		}
 		if d.Verdict != quota.Allow || !slices.Equal(delaying, []string{"regional", "mesh"}) {
 			t.Errorf("got %v after waits for %q, want one wait for each limit", d.Verdict, delaying)

@@ -42,7 +42,7 @@ func (r *Routes) findTenant(
 ) *routetable.CompiledTenant {
 	t := table.TenantsOf(rule).ByName(name)
 	if t == nil {
-		if stored, ok := r.cfg.StoredTenants.(placedTenants); ok {
+		if stored := r.cfg.StoredTenants; stored != nil {
 			return stored.Find(name)
 		}
 		return nil

@@ -19,10 +19,6 @@ type StoredTenants interface {
 	CountPlan(plan string) int
 	// Clash describes how a tenant of the route table conflicts with the stored tenants, or returns "".
 	Clash(t *routetable.Tenant) string
-}
-
-// placedTenants is an optional interface of StoredTenants.
-type placedTenants interface {
 	// Find returns the stored tenant with a name, or nil.
 	Find(name string) *routetable.CompiledTenant
 	// Unserved describes up to limit cases in which a route must respond with 503 to tenants that it admits.
@@ -34,15 +30,14 @@ const maxUnserved = 20
 
 // unservedTenants warns of the routes that have no upstream or no endpoint for some of their tenants after p.
 func (r *Routes) unservedTenants(p *replica.PreparedEdit) (warnings routetable.Problems) {
-	stored, ok := r.cfg.StoredTenants.(placedTenants)
 	next := p.Table()
 	if p.NoChange() {
 		next = r.store.Table()
 	}
-	if !ok || next == nil {
+	if next == nil {
 		return nil
 	}
-	for _, text := range stored.Unserved(next, maxUnserved) {
+	for _, text := range r.cfg.StoredTenants.Unserved(next, maxUnserved) {
 		warnings = append(warnings, routetable.Problem{Severity: routetable.Warning, Message: text})
 	}
 	return warnings

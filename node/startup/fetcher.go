@@ -168,7 +168,7 @@ func (c *Fetcher) has(state string) bool {
 }
 
 // hasAsked reports whether this node has asked its peers for newer entries, or has no peers to ask.
-func (c *Fetcher) hasAsked() bool { return c.cfg.Alone || isClosed(c.asked) }
+func (c *Fetcher) hasAsked() bool { return c.cfg.Alone || loop.IsClosed(c.asked) }
 
 // unfetched returns the names of the states that no complete peer has sent yet.
 func (c *Fetcher) unfetched() (names []string) {
@@ -192,7 +192,7 @@ func (c *Fetcher) missing() string {
 	}
 	names := slices.DeleteFunc(c.unfetched(), func(state string) bool {
 		return state == c.cfg.Routes ||
-			(awaitsAnswer && isClosed(c.cfg.Mesh.Synced(state))) // tableGoal waits for the routes
+			(awaitsAnswer && loop.IsClosed(c.cfg.Mesh.Synced(state))) // tableGoal waits for the routes
 	})
 	return strings.Join(names, ", ")
 }
@@ -233,7 +233,7 @@ func (c *Fetcher) MeshFor(state string) saved.Mesh {
 			return true
 		},
 		BehindSince: func() (since time.Time) {
-			hasCaughtUp := c.has(state) || (isClosed(c.complete) && isClosed(c.cfg.Mesh.Synced(state)))
+			hasCaughtUp := c.has(state) || (loop.IsClosed(c.complete) && loop.IsClosed(c.cfg.Mesh.Synced(state)))
 			if !c.cfg.Alone && !hasCaughtUp {
 				since = c.started
 			}

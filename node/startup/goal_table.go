@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/node/routes"
 )
 
@@ -93,7 +94,7 @@ func (a *tableGoal) noteSynced(asked []gossip.FetchResult) {
 }
 
 func (a *tableGoal) markLate() {
-	if !isClosed(a.late) {
+	if !loop.IsClosed(a.late) {
 		close(a.late)
 	}
 }

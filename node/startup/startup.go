@@ -124,7 +124,7 @@ func (s *Startup) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	completing.Go(func() { s.followKeys(ctx) })
 	completing.Go(func() { s.recoverFiles(ctx) })
-	if isClosed(s.fetcher.complete) {
+	if loop.IsClosed(s.fetcher.complete) {
 		completing.Go(func() { s.stayComplete(ctx) })
 	} else {
 		fetchUntil(ctx, s.fetch, s.completion)
@@ -194,7 +194,7 @@ func (s *Startup) becomeComplete(ctx context.Context, hasData bool) {
 	s.useCounts(ctx)
 	record := s.fetcher.cfg.Record
 	record.MarkComplete(err == nil)
-	if !isClosed(s.fetcher.complete) {
+	if !loop.IsClosed(s.fetcher.complete) {
 		close(s.fetcher.complete)
 	}
 	for err != nil && loop.Pause(ctx, saveRetry) {
@@ -263,7 +263,7 @@ func (s *Startup) becomeReady(ctx context.Context) error {
 
 // markDelayed ends Wait. Only the goroutine of Run calls it.
 func (s *Startup) markDelayed() {
-	if !isClosed(s.delayed) {
+	if !loop.IsClosed(s.delayed) {
 		close(s.delayed)
 	}
 }
@@ -283,7 +283,7 @@ func (s *Startup) Reason() string {
 		return s.whyOutdated()
 	case s.IsTableSettled():
 		return s.waitsFor()
-	case isClosed(s.discovery.known):
+	case loop.IsClosed(s.discovery.known):
 		return "applying the route file"
 	}
 	return s.discovery.reason()
@@ -291,7 +291,7 @@ func (s *Startup) Reason() string {
 
 // IsTableSettled reports whether this node serves the table of the mesh, or knows that there is
 // none.
-func (s *Startup) IsTableSettled() bool { return isClosed(s.settled) }
+func (s *Startup) IsTableSettled() bool { return loop.IsClosed(s.settled) }
 
 // AwaitsRoutes reports whether this node has no routes because its mesh has not answered yet.
 func (s *Startup) AwaitsRoutes() bool {
@@ -308,7 +308,7 @@ func (s *Startup) FillHooks(hooks *routes.Hooks) {
 func (s *Startup) Done() <-chan struct{} { return s.done }
 
 // IsDone reports whether everything is in place.
-func (s *Startup) IsDone() bool { return isClosed(s.done) }
+func (s *Startup) IsDone() bool { return loop.IsClosed(s.done) }
 
 // Wait returns when everything is in place, when that will not happen soon, or when ctx ends.
 func (s *Startup) Wait(ctx context.Context) {
@@ -325,20 +325,11 @@ func (s *Startup) Overdue() (routes, other string) {
 	if s.IsOutdated() {
 		return "", s.whyOutdated()
 	}
-	if s.AwaitsRoutes() && isClosed(s.discovery.late) {
+	if s.AwaitsRoutes() && loop.IsClosed(s.discovery.late) {
 		routes = s.Reason()
 	}
-	if isClosed(s.delayed) && !s.IsDone() {
+	if loop.IsClosed(s.delayed) && !s.IsDone() {
 		other = s.waitsFor()
 	}
 	return routes, other
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }

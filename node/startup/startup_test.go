@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/loop"
 )
 
 // slowStates are states that arrive at a given time.
@@ -56,11 +57,11 @@ func TestACompleteNodeIsReadyOnlyWhenEverythingIsInPlace(t *testing.T) {
 				}
 				go s.becomeReady(t.Context())
 				time.Sleep(tt.ready - time.Millisecond)
-				if isClosed(s.done) || !strings.Contains(s.waitsFor(), tt.reason) {
-					t.Errorf("too early: ready is %v, and the reason is %q", isClosed(s.done), s.waitsFor())
+				if loop.IsClosed(s.done) || !strings.Contains(s.waitsFor(), tt.reason) {
+					t.Errorf("too early: ready is %v, and the reason is %q", loop.IsClosed(s.done), s.waitsFor())
 				}
 				time.Sleep(time.Second)
-				if !isClosed(s.done) {
+				if !loop.IsClosed(s.done) {
 					t.Errorf("not ready: %s", s.waitsFor())
 				}
 			})

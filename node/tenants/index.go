@@ -92,7 +92,7 @@ func (x *index) ByAPIKey(sum hash) *live.Tenant {
 	return ref.owner.tenant
 }
 
-// LabelOf implements credentials.KeyLabeler.
+// LabelOf implements live.StoredTenants.
 func (x *index) LabelOf(sum hash) credentials.KeyLabel {
 	x.lookupMu.RLock()
 	defer x.lookupMu.RUnlock()

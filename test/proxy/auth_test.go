@@ -83,6 +83,8 @@ func (c *credentials) sign(header string, claims map[string]any) string {
 	return message + "." + base64.RawURLEncoding.EncodeToString(ed25519.Sign(c.signer, []byte(message)))
 }
 
+func (*credentials) SharedSecret(string) *auth.Keys { return new(auth.Keys) }
+
 func basic(login string) string {
 	return "authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(login)) + "\r\n"
 }

@@ -39,7 +39,7 @@ func steadyWith(tb testing.TB, cfg dataplane.Config, spec func(addr string) *rou
 	go serveFixed(ln)
 	s := newServer(cfg, zerolog.New(io.Discard), prometheus.NewRegistry())
 	table, _ := routetable.Compile(spec(ln.Addr().String()))
-	s.Publish(table)
+	s.Publish(table, nil)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {

@@ -58,7 +58,7 @@ func TestMetricsEndWithTheirRouteOrUpstream(t *testing.T) {
 			g := startGateway(t, dataplane.Config{}, routeTo("all", "up", up.addr))
 			g.get(t, "/")
 			poll.True(t, func() bool { return g.Load().Inflight == 0 && g.labelled(t, c.label, c.value) })
-			g.Publish(compile(t, c.next))
+			g.Publish(compile(t, c.next), nil)
 			if g.labelled(t, c.label, c.value) {
 				t.Errorf("the %s %s is gone, but has metrics", c.label, c.value)
 			}
@@ -71,7 +71,7 @@ func TestMetricsOfARouteOnTrialEndWithTheTrial(t *testing.T) {
 	tr := try(t, g, fixed("a", "old"), fixed("added", "new"), 0)
 	g.get(t, "/added", dataplane.PreviewHeader+": "+previewSecret)
 	poll.True(t, func() bool { return g.Load().Inflight == 0 && g.labelled(t, "route", "added") })
-	g.Publish(tr.store.Table())
+	g.Publish(tr.store.Table(), nil)
 	if g.labelled(t, "route", "added") {
 		t.Error("the route of a trial that has ended has metrics")
 	}
@@ -93,7 +93,7 @@ func TestATableThatKeepsAllRoutesDoesNotReadTheirMetrics(t *testing.T) {
 		next = append(next, compile(t, spec))
 	}
 	got := testing.AllocsPerRun(len(next)-1, func() { // it runs once more
-		g.Publish(next[0])
+		g.Publish(next[0], nil)
 		next = next[1:]
 	})
 	if got >= routes {

@@ -51,7 +51,7 @@ func planeOfSets(
 		tb.Fatal(err)
 	}
 	plane := dataplane.New(dataplane.Config{Region: "eu", EndpointSets: sets}, zerolog.Nop(), prometheus.NewRegistry())
-	plane.Publish(table)
+	plane.Publish(table, nil)
 	return plane, table
 }
 
@@ -76,7 +76,7 @@ func TestAnUpstreamFollowsEachOfItsSets(t *testing.T) {
 		} else {
 			putSet(t, sets, step.set, step.address)
 		}
-		plane.Publish(table)
+		plane.Publish(table, nil)
 		var got []string
 		for _, e := range plane.Upstreams() {
 			got = append(got, e.Endpoint)
@@ -127,7 +127,7 @@ func changeOfOneSet(tb testing.TB, count int) func() {
 	return func() {
 		changes++
 		putSet(tb, sets, "s0", "127.0.0.1:1", "127.0.0.1:2", fmt.Sprint("127.0.0.1:", 3+changes%2))
-		plane.Publish(table)
+		plane.Publish(table, nil)
 	}
 }
 
@@ -160,6 +160,8 @@ func (s *flickeringSets) Find(string) []endpointset.Part {
 	return s.stored
 }
 
+func (*flickeringSets) HasExisted(_, _ string) bool { return false }
+
 func TestAnUpstreamRecoversFromASetThatChangesBackAfterABuild(t *testing.T) {
 	t.Parallel()
 	filled := []endpointset.Part{{Region: "eu", Addresses: []endpointset.Address{{Host: "127.0.0.1", Port: 1}}}}
@@ -176,7 +178,7 @@ func TestAnUpstreamRecoversFromASetThatChangesBackAfterABuild(t *testing.T) {
 			sets.countdown.Store(reading + 1)
 			plane, table := planeOfSets(t, sets, []routetable.Upstream{{Name: "pool", Endpoints: endpoints}})
 			sets.countdown.Store(0)
-			plane.Publish(table)
+			plane.Publish(table, nil)
 			if got := plane.Upstreams()[0].Endpoint; got != tt.want {
 				t.Errorf("%s at reading %d: got the endpoint %s, want %s", name, reading+1, got, tt.want)
 			}

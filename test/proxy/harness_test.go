@@ -154,7 +154,7 @@ func (g *gateway) publish(tb testing.TB, spec *routetable.Spec) {
 	if problems := problems.Errors(); len(problems) > 0 {
 		tb.Fatal(problems)
 	}
-	g.Publish(table)
+	g.Publish(table, nil)
 }
 
 // dial opens a connection to the gateway that ends with the test.

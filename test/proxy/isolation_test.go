@@ -240,7 +240,7 @@ routes:
 		objects.Routes = append(objects.Routes, new(*r.Spec))
 	}
 	objects.ProgramOf = func(id routetable.ID) string { return map[string]string{"prog": "prog"}[id.Name] }
-	g.Publish(table.Recompile(objects, crdt.Stamp{Version: 2}, "with owners"))
+	g.Publish(table.Recompile(objects, crdt.Stamp{Version: 2}, "with owners"), nil)
 	addresses := map[string]string{}
 	for _, l := range spec.Listeners {
 		certificates, err := edgetls.New(edgetls.Options{Files: []edgetls.File{edge}, ClientCAs: l.TLS.CAs()})

@@ -72,7 +72,7 @@ func (l *lone) Take(asks []quota.Cost) quota.Decision {
 	return l.engine.Take(l.now(), asks)
 }
 
-func (l *lone) Wait(t quota.Ticket, gone func() bool) quota.Decision {
+func (l *lone) Wait(t quota.Ticket, gone func() bool, _ <-chan struct{}) quota.Decision {
 	l.waits.Add(1)
 	if l.answers == nil {
 		return l.poll(t)

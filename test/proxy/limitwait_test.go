@@ -21,7 +21,7 @@ func (distantHome) Take(asks []quota.Cost) quota.Decision {
 	return quota.Decision{Verdict: quota.Wait, Ticket: 1, Limit: asks[len(asks)-1].Limit}
 }
 
-func (distantHome) Wait(quota.Ticket, func() bool) quota.Decision {
+func (distantHome) Wait(quota.Ticket, func() bool, <-chan struct{}) quota.Decision {
 	time.Sleep(roundTripToHome)
 	return quota.Decision{Verdict: quota.Allow}
 }
@@ -81,7 +81,7 @@ func (h *twoHomes) Take(asks []quota.Cost) quota.Decision {
 	return quota.Decision{Verdict: quota.Wait, Ticket: 1, Limit: asks[0].Limit}
 }
 
-func (h *twoHomes) Wait(t quota.Ticket, _ func() bool) quota.Decision {
+func (h *twoHomes) Wait(t quota.Ticket, _ func() bool, _ <-chan struct{}) quota.Decision {
 	if t == 1 {
 		return quota.Decision{Verdict: quota.Wait, Ticket: 2, Limit: h.second.Load()}
 	}

@@ -240,7 +240,7 @@ func TestAnOpenTCPConnectionDoesNotKeepItsRouteTableInMemory(t *testing.T) {
 	spec := oneTCPRoute(t, tcpURL(startTCPEndpoint(t, greeter("hello"))), "", "")
 	g := startGateway(t, dataplane.Config{}, spec).listenTCP(t, nil)
 	table, _ := routetable.Compile(spec)
-	g.Publish(table)
+	g.Publish(table, nil)
 	old := weak.Make(table)
 	c := g.dial(t).wantLine("hello")
 	g.publish(t, spec)

@@ -66,7 +66,7 @@ func TestCertificatesFollowTheNameAndAreReplaced(t *testing.T) {
 	}
 	s := dataplane.New(dataplane.Config{}, zerolog.Nop(), prometheus.NewRegistry())
 	table, _ := routetable.Compile(toUpstream(up.addr))
-	s.Publish(table)
+	s.Publish(table, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(ctx, dataplane.Listener{Name: "https", Listener: ln, TLS: certs.Config()}) }()

@@ -51,7 +51,7 @@ func try(tb testing.TB, g *gateway, table, change *routetable.Spec, share trial.
 func (t *tried) serve(share trial.Share) {
 	next := t.trial
 	next.Split = (&trial.Trial{Seed: strings.Repeat("5", 32)}).Split(share)
-	t.g.PublishWithTrial(t.store.Table(), &next)
+	t.g.Publish(t.store.Table(), &next)
 }
 
 // get sends a request with header lines.
@@ -100,7 +100,7 @@ func TestThePreviewHeaderGetsTheTableOnTrial(t *testing.T) {
 	if c := tr.trial.Counter.Counts(); c.Candidate().Requests+c.Current().Requests != 0 {
 		t.Errorf("previews are compared: %+v", c)
 	}
-	g.Publish(tr.store.Table())
+	g.Publish(tr.store.Table(), nil)
 	if _, body := g.get(t, "/a", preview); body != "old" {
 		t.Errorf("after the trial: %q", body)
 	}
@@ -166,7 +166,7 @@ func TestFailuresOfATableOnTrialHurtNobodyElse(t *testing.T) {
 	if len(g.Verdicts()) != 0 {
 		t.Errorf("other nodes are told %+v", g.Verdicts())
 	}
-	g.Publish(tr.store.Table())
+	g.Publish(tr.store.Table(), nil)
 	if status, _ := g.get(t, "/"); status != 200 {
 		t.Errorf("after the trial: %d", status)
 	}
@@ -188,7 +188,7 @@ func TestAnAppliedTrialKeepsItsConnections(t *testing.T) {
 	if err := tr.store.Commit(tr.change); err != nil {
 		t.Fatal(err)
 	}
-	g.Publish(tr.store.Table())
+	g.Publish(tr.store.Table(), nil)
 	g.get(t, "/")
 	if again := <-accepted; again != first {
 		t.Errorf("a request after the trial opened a connection of its own")
@@ -250,7 +250,7 @@ func TestATunnelOfARouteOnTrialStaysOpen(t *testing.T) {
 	if head, err := readHead(c.r); err != nil || !strings.HasPrefix(head, "HTTP/1.1 101") {
 		t.Fatalf("%v: %s", err, head)
 	}
-	g.Publish(tr.store.Table()) // the trial ends
+	g.Publish(tr.store.Table(), nil) // the trial ends
 	if got := c.send("hello\n").rest(); got != "echo hello\n" {
 		t.Errorf("through the tunnel came %q", got)
 	}

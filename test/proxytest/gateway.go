@@ -220,7 +220,7 @@ func (g *Gateway) Publish(table *routetable.Table) {
 			f.Prepare(table, nil)
 		}
 	}
-	g.Server.Publish(table)
+	g.Server.Publish(table, nil)
 	g.Table = table
 }
 
@@ -252,3 +252,7 @@ func (forgetfulDir) SetAside(string, error)      {}
 func (forgetfulDir) Exists(string) bool          { return false }
 func (forgetfulDir) Rename(_, _ string) error    { return nil }
 func (forgetfulDir) Remove(string)               {}
+
+func (forgetfulDir) List(string) ([]string, error) { return nil, nil }
+
+func (d forgetfulDir) SetAsideUnrecovered(name string, why error) { d.SetAside(name, why) }

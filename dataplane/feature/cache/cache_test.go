@@ -220,7 +220,7 @@ func TestACanaryRolloutHasItsOwnResponsesAndCountsHits(t *testing.T) {
 	counter := new(trial.Counter)
 	split := (&trial.Trial{Seed: strings.Repeat("5", 32)}).Split(trial.Share(5000))
 	g.feature.Prepare(old, next)
-	g.Server.PublishWithTrial(old, &dataplane.Trial{Ref: "2@a/1", Table: next, Key: "header:user", Split: split, Counter: counter})
+	g.Server.Publish(old, &dataplane.Trial{Ref: "2@a/1", Table: next, Key: "header:user", Split: split, Counter: counter})
 	seen := map[string]bool{}
 	for i := range 40 {
 		seen[g.send("GET", "/x", fmt.Sprint("User: ", i)).body] = true

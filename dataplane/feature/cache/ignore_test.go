@@ -8,6 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/cachespec"
 	"github.com/meshgw/meshgw/test/poll"
 )
 
@@ -90,7 +91,7 @@ func TestARouteCanIgnoreTheCacheControlOfClients(t *testing.T) {
 }
 
 func TestMistakesInTheIgnoredNamesAreRejected(t *testing.T) {
-	for field, cache := range map[string]routetable.Cache{
+	for field, cache := range map[string]cachespec.Cache{
 		"cache.ignore_query[1]":   {IgnoreQuery: []string{"utm_*", "^utm_.*"}},
 		"cache.ignore_query[0]":   {IgnoreQuery: []string{"a,b"}},
 		"cache.ignore_cookies[0]": {IgnoreCookies: []string{"sess*"}, Per: []string{"cookie:session"}},

@@ -27,7 +27,7 @@ func TestATrialComparesOnlyTheLatenciesOfURLsThatNeitherTableHasStored(t *testin
 			visit("/stored/")
 			next, counter := g.compile(`"routes": [{"name": "shop", `+keys+`}]`), new(trial.Counter)
 			g.feature.Prepare(g.Table, next)
-			g.Server.PublishWithTrial(g.Table, &dataplane.Trial{
+			g.Server.Publish(g.Table, &dataplane.Trial{
 				Ref: "trial", Table: next, Key: trial.ByRequest, Split: new(trial.Trial).Split(2500), Counter: counter,
 			})
 			visit("/stored/")
@@ -60,7 +60,7 @@ func TestATrialComparesTheLatenciesOfRequestsThatCannotUseTheStoredResponse(t *t
 			g.send("GET", "/")
 			next, counter := g.compile(`"routes": [{"name": "shop", "upstream": "b", `+keys+`}]`), new(trial.Counter)
 			g.feature.Prepare(g.Table, next)
-			g.Server.PublishWithTrial(g.Table, &dataplane.Trial{
+			g.Server.Publish(g.Table, &dataplane.Trial{
 				Ref: "trial", Table: next, Key: trial.ByRequest, Split: new(trial.Trial).Split(2500), Counter: counter,
 			})
 			for range 100 {

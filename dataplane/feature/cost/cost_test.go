@@ -40,7 +40,9 @@ func (l *limiter) Count(*quota.Limit, quota.Key, int64)          {}
 func (l *limiter) Name(quota.Key, string)                        {}
 func (l *limiter) Take(asks []quota.Cost) quota.Decision         { return l.engine.Take(0, asks) }
 func (l *limiter) Release(asks []quota.Cost)                     { l.engine.Release(asks) }
-func (l *limiter) Wait(quota.Ticket, func() bool) quota.Decision { panic("a call has to wait") }
+func (l *limiter) Wait(quota.Ticket, func() bool, <-chan struct{}) quota.Decision {
+	panic("a call has to wait")
+}
 
 // used returns what all keys of a limit have used.
 func (l *limiter) used(limit string) (sum int) {

@@ -84,7 +84,7 @@ func (l *limits) await(d quota.Decision) quota.Decision {
 	if d.Verdict != quota.Wait {
 		return d
 	}
-	return l.host.Proxy.Limiter().Wait(d.Ticket, func() bool { return false })
+	return l.host.Proxy.Limiter().Wait(d.Ticket, func() bool { return false }, nil)
 }
 
 // describeTo makes the RateLimit headers describe r if it matters more to the client than the earlier decisions. That

@@ -12,6 +12,7 @@ import (
 
 	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
 // client is the gateway as a client of a provider, for one route.
@@ -26,7 +27,7 @@ type client struct {
 	discoveryURL string // the discovery document, if the route names it
 }
 
-func (f *logins) loginClient(rule *routetable.CompiledRoute, l *routetable.Login) client {
+func (f *logins) loginClient(rule *routetable.CompiledRoute, l *loginspec.Login) client {
 	return client{
 		logins:       f,
 		source:       source{l.Issuer, cmp.Or(l.DiscoveryURL, documentURL(l.Issuer)), l.CA},
@@ -38,7 +39,7 @@ func (f *logins) loginClient(rule *routetable.CompiledRoute, l *routetable.Login
 	}
 }
 
-func (f *logins) introspectionClient(rule *routetable.CompiledRoute, i *routetable.Introspect) client {
+func (f *logins) introspectionClient(rule *routetable.CompiledRoute, i *loginspec.Introspect) client {
 	c := client{
 		logins:       f,
 		source:       source{issuer: i.Issuer, ca: i.CA},

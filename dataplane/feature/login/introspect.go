@@ -25,6 +25,7 @@ import (
 	"github.com/meshgw/meshgw/internal/auth"
 
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
 const (
@@ -40,14 +41,14 @@ var errBusy = errors.New("too many introspections are in progress")
 type introspector struct {
 	client
 	policy
-	spec    *routetable.Introspect
+	spec    *loginspec.Introspect
 	keepFor time.Duration
 	scope   [sha256.Size]byte // routes with the same scope share the answers in the cache
 	turns   chan struct{}     // a semaphore
 	asking  singleflight.Group
 }
 
-func (f *logins) newIntrospector(rule *routetable.CompiledRoute, spec *routetable.Introspect) *introspector {
+func (f *logins) newIntrospector(rule *routetable.CompiledRoute, spec *loginspec.Introspect) *introspector {
 	rules := credentials.ClaimRules{Require: spec.Require, AllowUnverifiedEmail: spec.AllowUnverifiedEmail}
 	in := &introspector{
 		client:  f.introspectionClient(rule, spec),

@@ -30,6 +30,7 @@ import (
 	"github.com/meshgw/meshgw/internal/state/rotating"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
 // The paths that the gateway answers on each host that has a route with login.
@@ -314,7 +315,7 @@ func (f *logins) lacks(rules []*routetable.CompiledRoute) (all []api.Mistake) {
 
 // CheckCookieDomain returns an error if the cookie_domain of l is a public suffix. l may be nil. The check is not part
 // of routetable's validation, because the list of public suffixes grows, and a stored table must stay valid.
-func CheckCookieDomain(l *routetable.Login) error {
+func CheckCookieDomain(l *loginspec.Login) error {
 	if l == nil || !strings.Contains(l.Domain(), ".") { // the validation rejects a top-level domain
 		return nil
 	}

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/internal/state/crdt"
+	"github.com/meshgw/meshgw/internal/text/values"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
 const wiki = `routes: [{name: wiki, upstream: up, auth: [{login: {issuer: ISSUER, client_id: wiki, require: {groups: [staff]}, headers: {x-user: email}}}]}]`
@@ -177,9 +179,9 @@ func TestARouteCannotSendKeysPasswordsOrTheSecretsOfOthers(t *testing.T) {
 		{secret: "key-set", want: "JSON object"},
 		{secret: "client", program: "k8s", want: "does not belong to k8s"},
 	} {
-		method := routetable.Auth{Login: &routetable.Login{Issuer: s.issuer + c.issuer, ClientID: "wiki", ClientSecret: "secret:" + c.secret, Anyone: true}}
+		method := routetable.Auth{Login: &loginspec.Login{Issuer: s.issuer + c.issuer, ClientID: "wiki", ClientSecret: "secret:" + c.secret, Anyone: true}}
 		if c.url != "" {
-			method = routetable.Auth{Introspect: &routetable.Introspect{Issuer: s.issuer + c.issuer, URL: c.url, ClientID: "wiki", ClientSecret: "secret:" + c.secret, Anyone: true}}
+			method = routetable.Auth{Introspect: &loginspec.Introspect{Issuer: s.issuer + c.issuer, URL: c.url, ClientID: "wiki", ClientSecret: "secret:" + c.secret, Anyone: true}}
 		}
 		route := &routetable.Route{Name: "r", Respond: &routetable.Respond{Status: 200}, Auth: []routetable.Auth{method}}
 		objects := routetable.Objects{Routes: []*routetable.Route{route}, ProgramOf: func(routetable.ID) string { return c.program }}
@@ -228,22 +230,22 @@ func TestIntrospectionCachesOnlyActiveTokensAndChecksTheAnswer(t *testing.T) {
 }
 
 func TestWrongSettingsAreRejected(t *testing.T) {
-	for want, change := range map[string]func(*routetable.Login){
-		"login: say who may enter":    func(l *routetable.Login) { l.Anyone = false },
-		"anyone: cannot be combined":  func(l *routetable.Login) { l.Require = map[string][]string{"groups": {"a"}} },
-		"require.groups: expected":    func(l *routetable.Login) { l.Anyone, l.Require = false, map[string][]string{"groups": {}} },
-		"write https://id.test":       func(l *routetable.Login) { l.Issuer += "/.well-known/openid-configuration" },
-		"headers.Host: host cannot":   func(l *routetable.Login) { l.Headers = map[string]string{"Host": "sub"} },
-		"parameters.state: cannot":    func(l *routetable.Login) { l.Parameters = map[string]string{"state": "a"} },
-		"logout_url: expected":        func(l *routetable.Login) { l.LogoutURL = "off" },
-		"discovery_url: expected":     func(l *routetable.Login) { l.DiscoveryURL = "id.test" },
-		"cookie_domain: needs hosts":  func(l *routetable.Login) { l.CookieDomain = "example.com" },
-		"cookie cannot carry":         func(l *routetable.Login) { l.AccessTokenHeader = "Cookie" },
-		"combined with email_domains": func(l *routetable.Login) { l.EmailDomains = []string{"example.com"} },
-		"email_domains[0]: expected":  func(l *routetable.Login) { l.Anyone, l.EmailDomains = false, []string{"@example.com"} },
-		"lifetime: expected":          func(l *routetable.Login) { l.Lifetime = routetable.FeatureDuration(721 * time.Hour) },
+	for want, change := range map[string]func(*loginspec.Login){
+		"login: say who may enter":    func(l *loginspec.Login) { l.Anyone = false },
+		"anyone: cannot be combined":  func(l *loginspec.Login) { l.Require = map[string][]string{"groups": {"a"}} },
+		"require.groups: expected":    func(l *loginspec.Login) { l.Anyone, l.Require = false, map[string][]string{"groups": {}} },
+		"write https://id.test":       func(l *loginspec.Login) { l.Issuer += "/.well-known/openid-configuration" },
+		"headers.Host: host cannot":   func(l *loginspec.Login) { l.Headers = map[string]string{"Host": "sub"} },
+		"parameters.state: cannot":    func(l *loginspec.Login) { l.Parameters = map[string]string{"state": "a"} },
+		"logout_url: expected":        func(l *loginspec.Login) { l.LogoutURL = "off" },
+		"discovery_url: expected":     func(l *loginspec.Login) { l.DiscoveryURL = "id.test" },
+		"cookie_domain: needs hosts":  func(l *loginspec.Login) { l.CookieDomain = "example.com" },
+		"cookie cannot carry":         func(l *loginspec.Login) { l.AccessTokenHeader = "Cookie" },
+		"combined with email_domains": func(l *loginspec.Login) { l.EmailDomains = []string{"example.com"} },
+		"email_domains[0]: expected":  func(l *loginspec.Login) { l.Anyone, l.EmailDomains = false, []string{"@example.com"} },
+		"lifetime: expected":          func(l *loginspec.Login) { l.Lifetime = values.Duration(721 * time.Hour) },
 	} {
-		l := &routetable.Login{Issuer: "https://id.test", ClientID: "a", Anyone: true}
+		l := &loginspec.Login{Issuer: "https://id.test", ClientID: "a", Anyone: true}
 		change(l)
 		got := routetable.ValidateObject(&routetable.Route{Name: "r", Respond: &routetable.Respond{Status: 200}, Auth: []routetable.Auth{{Login: l}}}).Errors()
 		if len(got) != 1 || !strings.Contains(got[0].Path+": "+got[0].Message, want) {
@@ -260,7 +262,7 @@ func TestAPatternInRequireGetsAWarningWithAHint(t *testing.T) {
 		{"groups", "team-*", "not a wildcard"},
 		{"email", "ann@example.com", ""},
 	} {
-		l := &routetable.Login{Issuer: "https://id.test", ClientID: "a", Require: map[string][]string{c.claim: {c.value}}}
+		l := &loginspec.Login{Issuer: "https://id.test", ClientID: "a", Require: map[string][]string{c.claim: {c.value}}}
 		got := routetable.ValidateObject(&routetable.Route{Name: "r", Respond: &routetable.Respond{Status: 200}, Auth: []routetable.Auth{{Login: l}}})
 		if len(got.Errors()) > 0 || (len(got) == 0) != (c.want == "") || (len(got) > 0 && !strings.Contains(got[0].Message, c.want)) {
 			t.Errorf("%+v: got %v", c, got)

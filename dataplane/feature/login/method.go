@@ -17,6 +17,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/check"
+	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
 const (
@@ -28,7 +29,7 @@ const (
 type method struct {
 	client
 	policy
-	spec     *routetable.Login
+	spec     *loginspec.Login
 	scopes   []string
 	lifetime time.Duration
 	needed   []string // the claims that the route reads
@@ -42,7 +43,7 @@ type method struct {
 	jar   jar
 }
 
-func (f *logins) newMethod(rule *routetable.CompiledRoute, spec *routetable.Login) *method {
+func (f *logins) newMethod(rule *routetable.CompiledRoute, spec *loginspec.Login) *method {
 	rules := credentials.ClaimRules{
 		Require:              spec.Require,
 		EmailDomains:         spec.EmailDomains,

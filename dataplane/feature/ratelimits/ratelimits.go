@@ -112,7 +112,7 @@ func decideCall(
 		l := &limits[i]
 		if l.decision.Verdict == quota.Wait {
 			// Envoy does not wait for the answer to a charge, so a call is never canceled.
-			l.decision = limiter.Wait(l.decision.Ticket, func() bool { return false })
+			l.decision = limiter.Wait(l.decision.Ticket, func() bool { return false }, nil)
 		}
 		if l.isCharged() {
 			billing.Add(limiter, &l.ask, l.ask.Amount)

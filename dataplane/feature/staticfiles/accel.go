@@ -11,7 +11,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
-	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/staticfilesspec"
 )
 
 const accelHeader = "x-accel-redirect"
@@ -23,7 +23,7 @@ type accel struct {
 	site   feature.Filter // serves the route's files with pass_missing first; may be nil
 }
 
-func newAccel(spec *routetable.AccelRedirect, from source, site feature.Filter) *accel {
+func newAccel(spec *staticfilesspec.AccelRedirect, from source, site feature.Filter) *accel {
 	prefix, _ := url.PathUnescape(spec.PathPrefix) // the path has been validated
 	return &accel{source: from, prefix: strings.TrimSuffix(prefix, "/") + "/", site: site}
 }

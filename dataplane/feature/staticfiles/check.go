@@ -12,6 +12,7 @@ import (
 	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/check"
+	"github.com/meshgw/meshgw/routetable/staticfilesspec"
 )
 
 const (
@@ -56,7 +57,7 @@ func checkRoute(roots files.Dirs, route *routetable.Route) (field string, err er
 }
 
 // checkFiles returns the field of a configuration that does not work on this node, and the reason.
-func checkFiles(roots files.Dirs, spec *routetable.Files) (field string, err error) {
+func checkFiles(roots files.Dirs, spec *staticfilesspec.Files) (field string, err error) {
 	root, err := roots.OpenRoot(spec.Dir)
 	if err != nil {
 		return dirField, explain(spec.Dir, roots, err)

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/staticfilesspec"
 )
 
 const secret = "not for clients"
@@ -25,7 +25,7 @@ func FuzzEscape(f *testing.F) {
 		must(f, os.Symlink(target, filepath.Join(dir, name)))
 	}
 	must(f, syscall.Mkfifo(filepath.Join(dir, "pipe"), 0o600))
-	files := routetable.Files{Dir: dir, Fallback: "/index.html"}
+	files := staticfilesspec.Files{Dir: dir, Fallback: "/index.html"}
 	keeping := route("/keep", files)
 	keeping.EncodedSlashes = "keep"
 	g := start(f, dataplane.Config{}, root, route("/", files), route("/static", files), keeping)
@@ -60,7 +60,7 @@ func TestACachedFileDoesNotLeakThroughALink(t *testing.T) {
 	t.Parallel()
 	root := write(t, t.TempDir(), map[string]string{"secret": secret, "public/a": "a"})
 	must(t, os.Symlink("../secret", filepath.Join(root, "public/link")))
-	g := start(t, dataplane.Config{}, root, route("/all", routetable.Files{Dir: root}), route("/", routetable.Files{Dir: root + "/public"}))
+	g := start(t, dataplane.Config{}, root, route("/all", staticfilesspec.Files{Dir: root}), route("/", staticfilesspec.Files{Dir: root + "/public"}))
 	if a := g.cache(t, "/all/public/link"); a.body != secret {
 		t.Fatalf("a link inside the directory: %d %q", a.status, a.body)
 	}
@@ -79,7 +79,7 @@ func TestTheDirectoryMayBeALinkThatStaysInTheRoot(t *testing.T) {
 	t.Parallel()
 	top := write(t, t.TempDir(), map[string]string{"www/v1/a": "one", "www/v2/a": "two", "private/a": secret})
 	current := filepath.Join(top, "www/current")
-	g := start(t, dataplane.Config{}, top+"/www", route("/", routetable.Files{Dir: current}), route("/private", routetable.Files{Dir: top + "/private"}))
+	g := start(t, dataplane.Config{}, top+"/www", route("/", staticfilesspec.Files{Dir: current}), route("/private", staticfilesspec.Files{Dir: top + "/private"}))
 	for _, tt := range []struct {
 		target string
 		status int

@@ -16,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/feature/errorpages"
 	"github.com/meshgw/meshgw/dataplane/feature/staticfiles"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/staticfilesspec"
 	"github.com/meshgw/meshgw/test/poll"
 	"github.com/meshgw/meshgw/test/proxytest"
 )
@@ -43,10 +44,10 @@ func startWith(tb testing.TB, cfg proxytest.Config, root string) *gateway {
 // serve starts a gateway with one route for all of dir.
 func serve(tb testing.TB, dir string) *gateway {
 	tb.Helper()
-	return start(tb, dataplane.Config{}, dir, route("/", routetable.Files{Dir: dir}))
+	return start(tb, dataplane.Config{}, dir, route("/", staticfilesspec.Files{Dir: dir}))
 }
 
-func route(prefix string, files routetable.Files) routetable.Route {
+func route(prefix string, files staticfilesspec.Files) routetable.Route {
 	return routetable.Route{Name: "r" + filepath.Base("0"+prefix), Match: []routetable.Match{{PathPrefix: prefix}}, Files: &files}
 }
 

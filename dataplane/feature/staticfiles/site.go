@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/canonical"
+	"github.com/meshgw/meshgw/routetable/staticfilesspec"
 )
 
 const (
@@ -37,7 +38,7 @@ var (
 // site is the filter of one route.
 type site struct {
 	source
-	spec      *routetable.Files
+	spec      *staticfilesspec.Files
 	types     mediaTypes
 	fallback  string   // name of a file, or empty
 	immutable []string // names of files and directories; the empty name is the whole directory

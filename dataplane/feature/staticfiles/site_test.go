@@ -11,6 +11,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/staticfilesspec"
 	"github.com/meshgw/meshgw/test/proxytest"
 )
 
@@ -126,9 +127,9 @@ routes:
 
 func TestFilesAndAnUpstreamNeedPassMissing(t *testing.T) {
 	for want, r := range map[string]routetable.Route{
-		"add pass_missing":  {Upstream: "app", Files: &routetable.Files{Dir: "/srv"}},
-		"needs upstream":    {Files: &routetable.Files{Dir: "/srv", PassMissing: true}},
-		"with pass_missing": {Upstream: "app", Files: &routetable.Files{Dir: "/srv", PassMissing: true, Fallback: "/index.html"}},
+		"add pass_missing":  {Upstream: "app", Files: &staticfilesspec.Files{Dir: "/srv"}},
+		"needs upstream":    {Files: &staticfilesspec.Files{Dir: "/srv", PassMissing: true}},
+		"with pass_missing": {Upstream: "app", Files: &staticfilesspec.Files{Dir: "/srv", PassMissing: true, Fallback: "/index.html"}},
 	} {
 		r.Name = "site"
 		if errs := routetable.ValidateObject(&r).Errors(); !strings.Contains(fmt.Sprint(errs), want) {

@@ -21,6 +21,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/feature/staticfiles"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/staticfilesspec"
 	"github.com/meshgw/meshgw/test/poll"
 )
 
@@ -31,8 +32,8 @@ func TestPathsSelectFiles(t *testing.T) {
 		"a b+ü%41.txt": "odd", ".well-known/security.txt": "contact", ".env": "hidden", "docs/.htpasswd": "hidden",
 	})
 	g := start(t, dataplane.Config{}, dir,
-		route("/", routetable.Files{Dir: dir, Fallback: "/index.html", Immutable: []string{"/assets"}}),
-		route("/media", routetable.Files{Dir: dir + "/"}))
+		route("/", staticfilesspec.Files{Dir: dir, Fallback: "/index.html", Immutable: []string{"/assets"}}),
+		route("/media", staticfilesspec.Files{Dir: dir + "/"}))
 	const page, script, year = "text/html,*/*;q=0.8", "*/*", "max-age=31536000, immutable"
 	for _, tt := range []struct {
 		target, accept string
@@ -103,7 +104,7 @@ func TestPrecompressedCopiesHaveTheirOwnETags(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("plain", 1000)
 	dir := write(t, t.TempDir(), map[string]string{"a.js": long, "a.js.br": "brotli", "a.js.gz": "gzipped", "b.js": long})
-	r := route("/", routetable.Files{Dir: dir})
+	r := route("/", staticfilesspec.Files{Dir: dir})
 	r.Compress = &routetable.Compress{}
 	g := start(t, dataplane.Config{}, dir, r)
 	etags := map[string]string{}
@@ -249,7 +250,7 @@ func TestTheCacheStaysWithinTheMemoryBudget(t *testing.T) {
 		files[fmt.Sprint(i)] = strings.Repeat("a", 30<<10)
 	}
 	dir := write(t, t.TempDir(), files)
-	g := start(t, dataplane.Config{MemoryBudget: budget}, dir, route("/", routetable.Files{Dir: dir}))
+	g := start(t, dataplane.Config{MemoryBudget: budget}, dir, route("/", staticfilesspec.Files{Dir: dir}))
 	for name, content := range files {
 		if a := g.cache(t, "/"+name); a.body != content {
 			t.Fatalf("%s: %d %.200s", name, a.status, a.body)
@@ -263,7 +264,7 @@ func TestTheCacheStaysWithinTheMemoryBudget(t *testing.T) {
 func TestErrorPagesReplaceTheErrorOfAMissingFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	r := route("/", routetable.Files{Dir: dir})
+	r := route("/", staticfilesspec.Files{Dir: dir})
 	r.ErrorPages = []routetable.ErrorPage{{On: []string{"404"}, Body: "Nothing here"}}
 	if a := start(t, dataplane.Config{}, dir, r).get(t, "/a"); a.status != 404 || a.body != "Nothing here" {
 		t.Errorf("got %d %q", a.status, a.body)
@@ -275,18 +276,18 @@ func TestANodeReportsWhatItCannotServe(t *testing.T) {
 	must(t, os.Symlink(root+"/www", root+"/absolute"))
 	must(t, os.Symlink("www", root+"/relative"))
 	for _, tt := range []struct {
-		files   routetable.Files
+		files   staticfilesspec.Files
 		want    string
 		warning bool
 	}{
-		{routetable.Files{Dir: root + "/www", Fallback: "/index.html"}, "index.html does not exist", true},
-		{routetable.Files{Dir: root + "/www", NotFound: "/404.html"}, "404.html does not exist", true},
-		{routetable.Files{Dir: root, Immutable: []string{"/", "/www/", "/www/a", "/ww"}}, "ww does not exist", true},
-		{routetable.Files{Dir: root, Immutable: []string{"/static/www"}}, "so try /www", true},
-		{routetable.Files{Dir: root, Immutable: []string{"/relative", "/absolute"}}, "absolute is not served: a symbolic link", true},
-		{routetable.Files{Dir: root + "/typo"}, "typo does not exist", false},
-		{routetable.Files{Dir: root + "/www/a"}, "not a directory", false},
-		{routetable.Files{Dir: filepath.Dir(root)}, "not in or below the node's --files-root", false},
+		{staticfilesspec.Files{Dir: root + "/www", Fallback: "/index.html"}, "index.html does not exist", true},
+		{staticfilesspec.Files{Dir: root + "/www", NotFound: "/404.html"}, "404.html does not exist", true},
+		{staticfilesspec.Files{Dir: root, Immutable: []string{"/", "/www/", "/www/a", "/ww"}}, "ww does not exist", true},
+		{staticfilesspec.Files{Dir: root, Immutable: []string{"/static/www"}}, "so try /www", true},
+		{staticfilesspec.Files{Dir: root, Immutable: []string{"/relative", "/absolute"}}, "absolute is not served: a symbolic link", true},
+		{staticfilesspec.Files{Dir: root + "/typo"}, "typo does not exist", false},
+		{staticfilesspec.Files{Dir: root + "/www/a"}, "not a directory", false},
+		{staticfilesspec.Files{Dir: filepath.Dir(root)}, "not in or below the node's --files-root", false},
 	} {
 		table, _ := routetable.Compile(&routetable.Spec{Routes: []routetable.Route{route("/static", tt.files)}})
 		got := staticfiles.New(&feature.Host{}, []string{root}).Lacks(table.CompiledRoutes())
@@ -298,7 +299,7 @@ func TestANodeReportsWhatItCannotServe(t *testing.T) {
 
 func TestADirectoryThatDisappearsIsReportedUntilItReturns(t *testing.T) {
 	dir := t.TempDir()
-	table, _ := routetable.Compile(&routetable.Spec{Routes: []routetable.Route{route("/", routetable.Files{Dir: dir})}})
+	table, _ := routetable.Compile(&routetable.Spec{Routes: []routetable.Route{route("/", staticfilesspec.Files{Dir: dir})}})
 	synctest.Test(t, func(t *testing.T) {
 		feature := staticfiles.New(&feature.Host{Log: zerolog.Nop()}, []string{dir})
 		ctx, cancel := context.WithCancel(t.Context())
@@ -321,7 +322,7 @@ func TestADirectoryThatDisappearsIsReportedUntilItReturns(t *testing.T) {
 }
 
 func TestMistakesInTheConfigurationNameTheirField(t *testing.T) {
-	for field, files := range map[string]routetable.Files{
+	for field, files := range map[string]staticfilesspec.Files{
 		"files.dir":          {Dir: "dist"},
 		"files.fallback":     {Dir: "/srv", Fallback: "/../index.html"},
 		"files.immutable[1]": {Dir: "/srv", Immutable: []string{"/assets/", "/static/*"}},
@@ -342,7 +343,7 @@ func TestALifetimeFromResponseHeadersDoesNotApplyToErrors(t *testing.T) {
 	t.Parallel()
 	const day = "max-age=86400"
 	dir := write(t, t.TempDir(), map[string]string{"a": "a"})
-	r := route("/", routetable.Files{Dir: dir})
+	r := route("/", staticfilesspec.Files{Dir: dir})
 	r.ResponseHeaders = &routetable.HeaderOps{Set: map[string]string{"Cache-Control": day, "CDN-Cache-Control": day, "X-Frame-Options": "DENY"}}
 	g := start(t, dataplane.Config{}, dir, r)
 	for _, tt := range []struct{ target, line, want string }{
@@ -362,7 +363,7 @@ func TestALifetimeFromResponseHeadersDoesNotApplyToErrors(t *testing.T) {
 func TestAVaryOfTheRouteKeepsAcceptEncodingForPrecompressedFiles(t *testing.T) {
 	t.Parallel()
 	dir := write(t, t.TempDir(), map[string]string{"a.js": "plain", "a.js.gz": "gzipped"})
-	r := route("/", routetable.Files{Dir: dir})
+	r := route("/", staticfilesspec.Files{Dir: dir})
 	r.ResponseHeaders = &routetable.HeaderOps{Set: map[string]string{"Vary": "Origin"}}
 	g := start(t, dataplane.Config{}, dir, r)
 	for _, line := range []string{"Accept-Encoding: gzip", "Accept-Encoding: identity", "Range: bytes=0-1", "If-None-Match: *"} {

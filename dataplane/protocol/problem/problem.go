@@ -144,6 +144,7 @@ type Error struct {
 	AuthResponse *AuthResponse // sent instead; nil = none
 	LoginURL     string        // where a browser can log in; the body has it unless it is empty
 	MonthUsedUp  bool          // the client has to wait until a monthly quota starts again
+	OutOfMemory  bool          // the request did not fit into the memory budget
 }
 
 // AuthResponse is the response of an auth service. It owns its bytes.

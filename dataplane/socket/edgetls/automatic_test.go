@@ -157,3 +157,5 @@ func TestWithoutAnyCertificateThereIsNoListener(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func (automatic) AwaitCertificate(context.Context, string) *tls.Certificate { return nil }

@@ -28,6 +28,8 @@ type Automatic interface {
 	Certificate(serverName string) *tls.Certificate
 	// TLSChallenge returns the answer to a TLS-ALPN-01 challenge (RFC 8737).
 	TLSChallenge(ctx context.Context, serverName string) *tls.Certificate
+	// AwaitCertificate may block for several seconds. It returns nil if the name gets no certificate.
+	AwaitCertificate(ctx context.Context, serverName string) *tls.Certificate
 }
 
 // ClientCAs says which CAs verify client certificates.
@@ -36,10 +38,20 @@ type ClientCAs interface {
 	Files() []string
 	// For returns the one for a connection to serverName; empty = no certificate is requested.
 	For(serverName string) string
+	// RevocationFiles returns all files with revocation lists.
+	RevocationFiles() []string
+	// RevocationFileFor returns the file for a connection to serverName, or "" if there is none.
+	RevocationFileFor(serverName string) string
 }
 
 // ClientCAFile is a PEM file with the CAs for all hosts. If it is empty, no client certificate is requested.
 type ClientCAFile string
+
+// RevocationFiles implements ClientCAs. A ClientCAFile has no revocation lists.
+func (ClientCAFile) RevocationFiles() []string { return nil }
+
+// RevocationFileFor implements ClientCAs.
+func (ClientCAFile) RevocationFileFor(string) string { return "" }
 
 // Files implements ClientCAs.
 func (file ClientCAFile) Files() []string {

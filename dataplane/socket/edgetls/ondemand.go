@@ -9,16 +9,10 @@ import (
 // restOfHandshake is the time that a client has to finish a handshake that has waited for its certificate.
 const restOfHandshake = 10 * time.Second
 
-// awaiter is an Automatic that can get a certificate during a handshake.
-type awaiter interface {
-	// AwaitCertificate may block for several seconds. It returns nil if the name gets no certificate.
-	AwaitCertificate(ctx context.Context, serverName string) *tls.Certificate
-}
-
 // await returns a certificate on demand, or nil.
 func (c *Certificates) await(ctx context.Context, serverName string) *tls.Certificate {
-	if source, ok := c.automatic.(awaiter); ok {
-		return source.AwaitCertificate(ctx, serverName)
+	if c.automatic != nil {
+		return c.automatic.AwaitCertificate(ctx, serverName)
 	}
 	return nil
 }
@@ -33,7 +27,7 @@ func (c *Certificates) onDemand(hello *tls.ClientHelloInfo) *tls.Certificate {
 	return found
 }
 
-// AwaitCertificate implements awaiter, so that a listener that shares certificates also gets them on demand.
+// AwaitCertificate implements Automatic, so that a listener that shares certificates also gets them on demand.
 func (shared withoutChallenges) AwaitCertificate(ctx context.Context, serverName string) *tls.Certificate {
 	return shared.await(ctx, serverName)
 }

@@ -25,12 +25,6 @@ func (a *slowAuthority) AwaitCertificate(context.Context, string) *tls.Certifica
 	return &a.pair
 }
 
-type noClientCAs struct{}
-
-func (noClientCAs) Files() []string { return nil }
-
-func (noClientCAs) For(string) string { return "" }
-
 func TestTheWaitForACertificateDoesNotCountAgainstTheHandshake(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -39,7 +33,7 @@ func TestTheWaitForACertificateDoesNotCountAgainstTheHandshake(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		certificates, err = edgetls.New(edgetls.Options{ClientCAs: noClientCAs{}, Shared: certificates}) // as a listener with tls.auto does
+		certificates, err = edgetls.New(edgetls.Options{ClientCAs: edgetls.ClientCAFile(""), Shared: certificates}) // as a listener with tls.auto does
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -29,7 +29,7 @@ type Authentication struct {
 	Log            zerolog.Logger
 	Headers        *headers.Writer
 	PasswordChecks chan struct{}   // semaphore
-	Tokens         auth.TokenCache // if nil, each key set has a small cache
+	Tokens         auth.TokenCache // required if a route verifies tokens
 
 	Conns           *upstream.Registry // registers the connections to auth services
 	ResponseBuffers *sync.Pool
@@ -241,11 +241,11 @@ func (an *Authentication) checkToken(x *exchange.Exchange, m *live.AuthMethod, a
 	if !ok {
 		return missingCredentials(x)
 	}
-	t, err := m.Keys.VerifyWith(an.Tokens, an.Now(), token, &m.Policy)
+	t, err := m.Keys.Verify(an.Tokens, an.Now(), token, &m.Policy)
 	if errors.Is(err, auth.ErrUnknownKey) {
 		access.Load.waiting.Add(1) // otherwise invented tokens could use up the limit of requests in flight
 		if m.Keys.Reload() {
-			t, err = m.Keys.VerifyWith(an.Tokens, an.Now(), token, &m.Policy)
+			t, err = m.Keys.Verify(an.Tokens, an.Now(), token, &m.Policy)
 		}
 		access.Load.waiting.Add(-1)
 	}

@@ -30,7 +30,9 @@ func (l *limiter) WallTime() time.Time                           { return time.N
 func (l *limiter) Count(*quota.Limit, quota.Key, int64)          {}
 func (l *limiter) Name(quota.Key, string)                        {}
 func (l *limiter) Release(asks []quota.Cost)                     { l.engine.Release(asks) }
-func (l *limiter) Wait(quota.Ticket, func() bool) quota.Decision { panic("a request has to wait") }
+func (l *limiter) Wait(quota.Ticket, func() bool, <-chan struct{}) quota.Decision {
+	panic("a request has to wait")
+}
 
 func (l *limiter) Take(asks []quota.Cost) quota.Decision {
 	d := l.engine.Take(0, asks)

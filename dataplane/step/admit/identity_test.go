@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/dataplane/credentials"
 	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/feature/cache"
 	"github.com/meshgw/meshgw/dataplane/feature/errorpages"
@@ -138,6 +139,8 @@ func (p *platform) expect(status int, text, target string, headers ...string) pr
 	}
 	return got
 }
+
+func (*platform) LabelOf([32]byte) credentials.KeyLabel { return credentials.KeyLabel{} }
 
 // sharedSecret gives every route the secret of package oidctest.
 type sharedSecret struct{}

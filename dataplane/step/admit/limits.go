@@ -21,8 +21,9 @@ type Limiter interface {
 	Take(asks []quota.Cost) quota.Decision
 	// Wait returns the decision on a request that Take has delayed. It returns after about half a
 	// second at most, for a queue after its wait, or as soon as gone reports that the client has disconnected.
+	// It also calls gone whenever it receives from wake, which may be nil.
 	// A request that has both regional and other limits can get the verdict Wait once more, with a new ticket.
-	Wait(t quota.Ticket, gone func() bool) quota.Decision
+	Wait(t quota.Ticket, gone func() bool, wake <-chan struct{}) quota.Decision
 	// Release frees the concurrency slots of an allowed request.
 	Release(asks []quota.Cost)
 }

@@ -148,16 +148,8 @@ func (checker *Limits) takeUnlessLent(
 	return d, false
 }
 
-// wakeable is an optional interface of a Limiter. Without it, a returned loan stays unused until Wait next calls gone.
-type wakeable interface {
-	WaitOrWake(t quota.Ticket, gone func() bool, wake <-chan struct{}) quota.Decision
-}
-
 // waitOrBorrow waits for the decision on t, and leaves the queue as soon as it has borrowed the parent's slots.
 func (checker *Limits) waitOrBorrow(x *exchange.Exchange, t quota.Ticket, b *Borrower) quota.Decision {
 	leaves := func() bool { return isGone(x) || b.tryBorrow() }
-	if limiter, ok := checker.Limiter.(wakeable); ok {
-		return limiter.WaitOrWake(t, leaves, b.Loan.returned)
-	}
-	return checker.Limiter.Wait(t, leaves)
+	return checker.Limiter.Wait(t, leaves, b.Loan.returned)
 }

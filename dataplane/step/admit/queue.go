@@ -12,7 +12,7 @@ func (checker *Limits) wait(x *exchange.Exchange, t quota.Ticket) quota.Decision
 	began := time.Now()
 	x.Disconnect.Start(began)
 	defer x.Disconnect.Stop()
-	d := checker.Limiter.Wait(t, func() bool { return isGone(x) })
+	d := checker.Limiter.Wait(t, func() bool { return isGone(x) }, nil)
 	x.Queued += time.Since(began)
 	return d
 }

@@ -50,7 +50,7 @@ func (checker *Limits) countShadow(x *exchange.Exchange, l *live.Limit, subject 
 // countShadowLater counts the decision on a ticket in the background.
 func (checker *Limits) countShadowLater(l *live.Limit, ask quota.Cost, t quota.Ticket) {
 	checker.Pending.Go(func() {
-		d := checker.Limiter.Wait(t, func() bool { return false })
+		d := checker.Limiter.Wait(t, func() bool { return false }, nil)
 		countShadowDecision(l, d)
 		if d.Verdict == quota.Allow {
 			billing.Add(checker.Limiter, &ask, 1)

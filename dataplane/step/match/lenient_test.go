@@ -106,7 +106,7 @@ routes: [{name: search, upstream: app, match: [{path_prefix: /search}], allow: {
 		t.Fatal(err)
 	}
 	candidate := prepare(routetable.Spec{Routes: []routetable.Route{search("v=new")}})
-	gateway.Server.PublishWithTrial(store.Table(), &dataplane.Trial{
+	gateway.Server.Publish(store.Table(), &dataplane.Trial{
 		Ref: "2@a/5", Table: candidate.Table(), Preview: secret, Counter: new(trial.Counter), Split: new(trial.Trial).Split(0),
 	})
 	if got := gateway.Get("/search;q=shoes").Body; got != "v=old" {
@@ -127,7 +127,7 @@ upstreams: [{name: app, endpoints: ["${SERVICE}"]}]
 routes:
   - {name: rest, upstream: app}
   - {name: admin, upstream: app, match: [{path_prefix: /admin}], allow: {cidrs: [10.0.0.0/8]}}`)
-	gateway.Server.PublishWithTrial(current, &dataplane.Trial{
+	gateway.Server.Publish(current, &dataplane.Trial{
 		Ref: "2@a/5", Table: candidate, Preview: secret, Counter: new(trial.Counter), Split: new(trial.Trial).Split(0),
 	})
 	if got := gateway.Get("/admin%0A").Status; got != http.StatusNotFound {

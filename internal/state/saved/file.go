@@ -32,6 +32,9 @@ type Dir interface {
 	Exists(name string) bool
 	Rename(from, to string) error
 	Remove(name string)
+	List(folder string) ([]string, error)
+	// SetAsideUnrecovered is SetAside for a file whose entries other nodes can send again.
+	SetAsideUnrecovered(name string, why error)
 }
 
 // Keyring encrypts files. gossip.Mesh implements it.
@@ -166,15 +169,10 @@ func (f *File) Open(node Node) error {
 	return nil
 }
 
-// recoveringDir is a Dir that remembers the damaged files whose entries have not come back yet.
-type recoveringDir interface {
-	SetAsideUnrecovered(name string, why error)
-}
-
 // setAsideDamaged moves a damaged file of this state out of the way.
 func (f *File) setAsideDamaged(name string, why error) {
-	if dir, ok := f.node.Dir.(recoveringDir); ok && !f.content.Local {
-		dir.SetAsideUnrecovered(name, why)
+	if !f.content.Local {
+		f.node.Dir.SetAsideUnrecovered(name, why)
 		return
 	}
 	f.node.Dir.SetAside(name, why)

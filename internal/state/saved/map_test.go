@@ -46,6 +46,10 @@ func (d *dir) Rename(from, to string) error {
 	return nil
 }
 
+func (*dir) List(string) ([]string, error) { return nil, nil }
+
+func (d *dir) SetAsideUnrecovered(name string, why error) { d.SetAside(name, why) }
+
 // keyring "encrypts" by putting its first key before the data.
 type keyring struct{ keys []string }
 

@@ -154,10 +154,7 @@ func (t *Table) Open(
 		if row.File.IsOpen() {
 			continue
 		}
-		node := Node{Dir: dir, Log: log}
-		if folders, ok := dir.(folderLister); ok {
-			node.List = folders.List
-		}
+		node := Node{Dir: dir, List: dir.List, Log: log}
 		if row.Encrypted {
 			node.Keys = keys
 		}
@@ -167,11 +164,6 @@ func (t *Table) Open(
 		t.opened = append(t.opened, row.File)
 	}
 	return nil
-}
-
-// folderLister is a saved.Dir that can hold a state which is saved in parts.
-type folderLister interface {
-	List(folder string) ([]string, error)
 }
 
 // Locked returns the files whose entries could not be loaded because their gossip key is missing.

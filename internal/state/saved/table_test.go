@@ -37,6 +37,10 @@ func (d mapDir) Exists(name string) bool              { return d[name] != nil }
 func (d mapDir) Remove(name string)                   { delete(d, name) }
 func (d mapDir) Rename(_, _ string) error             { return errors.ErrUnsupported }
 
+func (mapDir) List(string) ([]string, error) { return nil, nil }
+
+func (d mapDir) SetAsideUnrecovered(name string, why error) { d.SetAside(name, why) }
+
 // mesh "encrypts" by putting the key before the data.
 type mesh struct{ key string }
 

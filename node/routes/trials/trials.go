@@ -33,6 +33,8 @@ type Mesh interface {
 	Send(member string, data []byte)
 	// Publish has the data plane serve what Serving returns.
 	Publish()
+	// Clients returns how many clients this node has seen lately.
+	Clients() int
 }
 
 // Member is a living node.
@@ -46,10 +48,7 @@ type Routes interface {
 	Candidate(changes []trial.Change) (*routetable.Table, error)
 	ApplyTrial(changes []trial.Change, author, message string) (api.Applied, error)
 	ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.Explanation, error)
-}
-
-// keyReporter is implemented by Routes that can say which API keys work again after a trial.
-type keyReporter interface {
+	// RestoredKeys says which API keys work again if the changes are taken back.
 	RestoredKeys(changes []trial.Change) string
 }
 
@@ -482,12 +481,11 @@ func (t *Trials) end(ref string, e *trial.End) {
 
 // restoredKeys names the tenants whose API keys the running trial with this ref removes, or returns "".
 func (t *Trials) restoredKeys(ref string) string {
-	routes, ok := t.cfg.Routes.(keyReporter)
 	running := t.current()
-	if !ok || running == nil || running.Ref() != ref {
+	if running == nil || running.Ref() != ref {
 		return ""
 	}
-	return routes.RestoredKeys(running.Changes)
+	return t.cfg.Routes.RestoredKeys(running.Changes)
 }
 
 // grow begins the next step on all nodes.

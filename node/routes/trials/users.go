@@ -30,16 +30,12 @@ type Plan struct {
 // minClients is how many clients with the new table a decision needs, at least.
 const minClients = 10
 
-// ClientCounter is implemented by a Mesh that knows how many clients this node has seen lately.
-type ClientCounter interface{ Clients() int }
-
 // UsualPlan returns the plan of a trial as the route table has it. If there are too few clients to compare,
 // each request counts by itself.
 func (t *Trials) UsualPlan(of *routetable.Trial) Plan {
 	p := Plan{Steps: []trial.Share{trial.Share(of.Share)}, StepFor: of.Duration(), Usual: true}
 	p.Key, _ = trial.ParseKey(of.By) // the table is valid
-	seen, counts := t.cfg.Mesh.(ClientCounter)
-	if of.By == "" && counts && float64(seen.Clients())*p.Steps[0].Percent()/100 < minClients {
+	if of.By == "" && float64(t.cfg.Mesh.Clients())*p.Steps[0].Percent()/100 < minClients {
 		p.Key = trial.ByRequest
 	}
 	return p

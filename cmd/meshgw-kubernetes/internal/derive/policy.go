@@ -18,6 +18,7 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy"
+	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
 // ourPolicy is a Policy together with its translation into route table settings.
@@ -53,11 +54,11 @@ type authPart struct {
 		Path    string    `json:"path"`
 	} `json:"forward"`
 	Login *struct {
-		routetable.Login
+		loginspec.Login
 		Secret *objectRef `json:"secret"`
 	} `json:"login"`
 	Introspect *struct {
-		routetable.Introspect
+		loginspec.Introspect
 		Secret *objectRef `json:"secret"`
 	} `json:"introspect"`
 }
