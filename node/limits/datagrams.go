@@ -22,14 +22,6 @@ type datagram struct {
 	data    []byte
 }
 
-// serviceMesh is an optional interface of a Mesh. Limits with the scope region and relaying need it.
-type serviceMesh interface {
-	// Region returns the region of this node.
-	Region() string
-	// SendToService sends a datagram to one of the Services of another node. It does not keep data.
-	SendToService(member, service string, data []byte)
-}
-
 // Receive accepts a datagram that another node has passed to Mesh.Send.
 func (l *Limiter) Receive(data []byte) { l.enqueue(datagram{meshService, data}) }
 
@@ -79,7 +71,7 @@ func (l *Limiter) sendInMesh(now time.Duration, d quota.Datagram) {
 }
 
 func (l *Limiter) sendToService(s service, to quota.NodeID, data []byte) {
-	if name := l.nameOf(to); name != "" && l.services != nil {
-		l.services.SendToService(name, string(s), data)
+	if name := l.nameOf(to); name != "" {
+		l.mesh.SendToService(name, string(s), data)
 	}
 }

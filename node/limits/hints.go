@@ -31,7 +31,7 @@ func (l *Limiter) sendHints(records []quota.Record) (lasting []quota.Record) {
 		datagrams[last] = protowire.AppendBytes(datagrams[last], r.Append(nil))
 	}
 	for _, data := range datagrams[:min(len(datagrams), maxHintDatagrams)] {
-		for _, peer := range l.peersOfLedger.Peers() {
+		for _, peer := range l.mesh.Peers() {
 			if peer.IsAlive && !peer.IsOlder {
 				l.sendToService(hintService, peer.ID, data)
 			}

@@ -11,14 +11,6 @@ import (
 	"github.com/meshgw/meshgw/quota/billing"
 )
 
-// ledgerMesh is an optional interface of a Mesh. Without it, only gossip replicates the ledger.
-type ledgerMesh = books.Mesh
-
-// noPeers is the ledgerMesh of a Mesh that does not implement that interface.
-type noPeers struct{ books.Mesh }
-
-func (noPeers) Peers() []books.Peer { return nil }
-
 // Books returns this node's replica of the ledger, which counts monthly quotas. Limiter.Run runs it.
 func (s *State) Books() *books.Books { return s.books }
 
@@ -57,7 +49,7 @@ func (m monthCounts) All() map[quota.Key]billing.Count {
 
 func (m monthCounts) Gap() string {
 	state := m.limiter.state
-	reasons := state.books.Gaps(m.month, m.limiter.peersOfLedger.Peers())
+	reasons := state.books.Gaps(m.month, m.limiter.mesh.Peers())
 	if state.hasGapMarker(m.month) && !slices.Contains(reasons, books.DroppedCounts) {
 		reasons = append(reasons, books.DroppedCounts)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/meshgw/meshgw/node/members/reach"
 	"github.com/meshgw/meshgw/quota/billing"
 
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -34,10 +35,7 @@ type Limiter struct {
 	regional    *quota.Engine // for the scope region; see region.go
 	hasRegional atomic.Bool   // the route table has a limit with that scope
 
-	services serviceMesh  // nil if mesh does not implement it
-	router   *relayRouter // only Run uses it
-
-	peersOfLedger ledgerMesh
+	router *relayRouter // only Run uses it
 
 	reach     *reach.Monitor // if nil, Run starts a monitor of its own
 	hasRoutes func() bool    // whether the node has a route table
@@ -72,6 +70,8 @@ type Limiter struct {
 
 // Mesh is what a Limiter needs of the mesh.
 type Mesh interface {
+	books.Mesh
+
 	// Members returns a list that the Limiter keeps and does not modify.
 	Members() []Member
 	// Send sends a datagram to the Limiter of another node. It may get lost.
@@ -81,6 +81,10 @@ type Mesh interface {
 	MayCreateSecret(waited time.Duration) bool
 	// Push sends a changed State to other nodes soon.
 	Push()
+	// Region returns the region of this node.
+	Region() string
+	// SendToService sends a datagram to one of the Services of another node. It does not keep data.
+	SendToService(member, service string, data []byte)
 }
 
 // Member is a node that uses limits.
@@ -112,12 +116,12 @@ func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Lo
 	settings := quota.Config{Self: NodeID(id.ID), Incarnation: id.Incarnation, ReclaimAfter: c.ReclaimAfter}
 	l := &Limiter{
 		self:           settings.Self,
-		peersOfLedger:  noPeers{},
 		engine:         quota.New(0, settings),
 		regional:       quota.New(0, settings),
 		epoch:          time.Now(),
 		state:          state,
 		mesh:           mesh,
+		region:         mesh.Region(),
 		reach:          c.Reach,
 		hasRoutes:      hasRoutes,
 		log:            log,
@@ -133,13 +137,6 @@ func (c Config) New(id datadir.Identity, mesh Mesh, state *State, log zerolog.Lo
 		names:          map[quota.Key]string{},
 		nodes:          map[quota.NodeID]string{},
 		splits:         map[quota.Ticket]splitRequest{},
-	}
-	if services, ok := mesh.(serviceMesh); ok {
-		l.services = services
-		l.region = services.Region()
-	}
-	if peers, ok := mesh.(ledgerMesh); ok {
-		l.peersOfLedger = peers
 	}
 	state.books.Identify(l.self, id.Incarnation, id.Node)
 	l.engine.UseLedger(state.books)

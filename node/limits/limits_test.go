@@ -3,6 +3,7 @@ package limits
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/internal/state/datadir"
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -100,6 +102,13 @@ func (n *node) RefusesConnection(ctx context.Context, addr string) bool {
 
 func (n *node) MayCreateSecret(waited time.Duration) bool {
 	return n.founder || waited > CreateSecretAfter
+}
+
+// Peers returns no peers, so only gossip replicates the ledger.
+func (*node) Peers() []books.Peer { return nil }
+
+func (*node) Call(context.Context, string, string, []byte) ([]byte, error) {
+	return nil, errors.ErrUnsupported
 }
 
 // Push replaces gossip: it merges the whole state into those of all other nodes.

@@ -32,7 +32,7 @@ func (l *Limiter) Run(ctx context.Context) {
 	defer stop()
 	wg.Go(func() { l.awaitSecret(loopCtx) })
 	wg.Go(func() { l.recordsLoop(loopCtx) })
-	wg.Go(func() { l.state.books.Run(loopCtx, l.peersOfLedger) })
+	wg.Go(func() { l.state.books.Run(loopCtx, l.mesh) })
 	wg.Go(func() { l.state.file.Run(loopCtx) })
 	wg.Go(func() { l.state.local.file.Run(loopCtx) })
 

@@ -87,7 +87,7 @@ func (l *Limiter) informMonitor(now time.Duration, members []Member) {
 // probePaths looks for paths through a third region to the live nodes that are cut off.
 func (l *Limiter) probePaths(now time.Duration, members []Member, states map[string]reach.State) {
 	var peers []relayPeer
-	if len(states) > 0 && l.services != nil {
+	if len(states) > 0 {
 		for _, m := range members {
 			isRunning := m.State == quota.Alive && states[m.Name] != reach.Refusing
 			if m.ID != l.self && isRunning {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/quota/billing"
 )
@@ -188,6 +189,17 @@ func (r *run) Send(member string, data []byte) {
 func (r *run) RefusesConnection(context.Context, string) bool { return false }
 func (r *run) MayCreateSecret(time.Duration) bool             { return r.member.Name == "0" }
 func (r *run) Push()                                          {} // repair finds the changes
+
+func (*run) Region() string { return "" }
+
+func (*run) SendToService(_, _ string, _ []byte) {}
+
+// Peers returns no peers, so only gossip replicates the ledger.
+func (*run) Peers() []books.Peer { return nil }
+
+func (*run) Call(context.Context, string, string, []byte) ([]byte, error) {
+	return nil, errors.ErrUnsupported
+}
 
 // sendAll has each tenant send some requests in turn, and adds the admitted requests to its count. The tenants use all
 // running nodes, and send 10,000 requests a second together.

@@ -39,6 +39,10 @@ func (a *alone) RefusesConnection(context.Context, string) bool { return false }
 func (a *alone) MayCreateSecret(time.Duration) bool             { return true }
 func (a *alone) Push()                                          {}
 
+func (*alone) Region() string { return "" }
+
+func (*alone) SendToService(_, _ string, _ []byte) {}
+
 func (a *alone) Call(context.Context, string, string, []byte) ([]byte, error) {
 	return nil, context.Canceled
 }
@@ -79,7 +83,7 @@ func (a *alone) serve(l *quota.Limit, requests int) {
 	for range requests {
 		d := a.Take([]quota.Cost{ask})
 		if d.Verdict == quota.Wait {
-			d = a.Wait(d.Ticket, func() bool { return false })
+			d = a.Wait(d.Ticket, func() bool { return false }, nil)
 		}
 		if d.Verdict == quota.Allow {
 			billing.Add(a, &ask, 1)
