@@ -230,9 +230,9 @@ linters:
           deny:
             - {pkg: github.com/meshgw/meshgw/gossip, desc: "among the parts of a node, only enroll, members, meshroutes and startup use the mesh"}
         node-parts-dataplane:
-          files: ["${config-path}/node/*/**", "!${config-path}/node/{availability,listeners}/*.go", "!$test"]
+          files: ["${config-path}/node/*/**", "!${config-path}/node/{availability,health/meshhealth,listeners}/*.go", "!$test"]
           deny:
-            - {pkg: github.com/meshgw/meshgw/dataplane$, desc: "among the parts of a node, only availability and listeners use the server"}
+            - {pkg: github.com/meshgw/meshgw/dataplane$, desc: "among the parts of a node, only availability, meshhealth and listeners use the server"}
         # Enrollment also runs in the commands init and join, where there is no node.
         enroll:
           list-mode: lax

@@ -1,13 +1,14 @@
 package node
 
 import (
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 // Ready reports whether this node should get requests, and why not. It may be called before Run.
 func (n *Node) Ready() (ok bool, why string) {
 	switch {
-	case !isClosed(n.opened):
+	case !loop.IsClosed(n.opened):
 		return false, string(roster.Starting) + ": opening its ports"
 	case n.availability == nil:
 		return false, string(roster.Starting) + ": it could not open its ports"

@@ -36,7 +36,7 @@ func (n *Node) describeBackup() backup.Header {
 		const format = "%s cannot reach %s, so the backup may lack changes that were made there"
 		header.Warnings = append(header.Warnings, fmt.Sprintf(format, header.Node, strings.Join(names, ", ")))
 	}
-	if n.automatic.certificates != nil {
+	if n.automatic.Automatic != nil {
 		return header
 	}
 	for _, info := range n.members.All() {

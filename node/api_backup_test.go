@@ -132,7 +132,7 @@ func TestWithoutAGossipKeyABackupLeavesOutTheEncryptedStatesAndSaysSo(t *testing
 	var b *backup.Backup
 	whileRunning(t, configWithACME(t), func(n *Node) {
 		askNode(t, n.addresses.All().Admin+"/v1/tenants/acme", `{"plan": "pro"}`)
-		n.automatic.certificates.Store().SetAccount(time.Now(), "private-account")
+		n.automatic.Automatic.Store().SetAccount(time.Now(), "private-account")
 		file, err := downloadBackup(t, n)
 		b = parseBackup(t, file, err)
 		if bytes.Contains(file, []byte("private-account")) || !strings.Contains(fmt.Sprint(b.Warnings), certificatesState) {
@@ -344,7 +344,7 @@ func TestANodeWithoutACMEKeepsRestoredCertificatesThroughAKeyRotationAndInItsBac
 		"the later backup":   restoredConfig(t, configWithACME(t), later, plain.Gossip.KeyringFile),
 	} {
 		whileRunning(t, cfg, func(n *Node) {
-			if !bytes.Contains(n.automatic.certificates.Store().Snapshot(), []byte("shop.example")) {
+			if !bytes.Contains(n.automatic.Automatic.Store().Snapshot(), []byte("shop.example")) {
 				t.Errorf("%s lacks the certificate, and has the locked files %q", name, n.states.Locked())
 			}
 		})
@@ -465,7 +465,7 @@ func TestTheBackupsOfAllReleasesAreRestored(t *testing.T) {
 			if tenant, _ := n.tenants.Tenant("acme"); len(tenant.Keys) != 1 {
 				t.Errorf("%s: the revoked key is back: %v", sample, tenant.Keys)
 			}
-			records := n.automatic.certificates.Store().Snapshot() // the sample's certificate is filed under another CA
+			records := n.automatic.Automatic.Store().Snapshot() // the sample's certificate is filed under another CA
 			if !bytes.Contains(records, []byte("shop.example")) || len(n.self.Dir.Damaged()) > 0 {
 				t.Errorf("%s: the certificate is lost, or files are damaged: %q", sample, n.self.Dir.Damaged())
 			}

@@ -59,7 +59,7 @@ func (n *Node) FailedMembers() members.Failed {
 		Members:   n.members,
 		Mesh:      n.mesh.Mesh,
 		Peers:     n.peers,
-		CallLive:  n.calls.callLive,
+		CallLive:  n.calls.CallLive,
 		LostNodes: func() []string { return n.limitState.Books().LostNodes(n.limitMesh.Peers()) },
 		EndNode:   func(name string) { n.limitState.Books().EndNode(name, n.limitMesh.Peers()) },
 	}
@@ -67,7 +67,7 @@ func (n *Node) FailedMembers() members.Failed {
 
 func (n *Node) certificateAdmin() certificates.Admin {
 	return certificates.Admin{
-		Automatic: n.automatic.certificates,
+		Automatic: n.automatic.Automatic,
 		Replacer:  n.replacer,
 		FromFiles: n.tableListeners.Certificates,
 	}
@@ -79,6 +79,6 @@ func (n *Node) requestLister() traffic.RequestLister {
 		Started: n.self.Started,
 		Now:     n.self.Now,
 		Ring:    n.observability.requests,
-		CallAll: n.calls.callAll,
+		CallAll: n.calls.CallAll,
 	}
 }

@@ -17,7 +17,7 @@ const factsService = "facts"
 // Doctor collects the facts of all nodes and returns a diagnosis.
 func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
 	now := n.self.Now().UTC()
-	round := survey(n.members, n.calls.callSupported(ctx, factsService, nil))
+	round := survey(n.members, n.calls.CallSupported(ctx, factsService, nil))
 	round.Node = n.self.Config.Node.Name
 	round.Now = now
 	return doctor.Diagnose(round)

@@ -140,7 +140,7 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 	}
 	f.Maintenance = status.MaintenanceHosts()
 	f.DrainedRegions = status.DrainedRegions()
-	f.DNS = n.dns.facts(status.Listen)
+	f.DNS = n.dns.Facts(status.Listen)
 	f.HTTP3 = n.tableListeners.HTTP3Facts(maxFailures)
 	f.LimitWaits = n.frequentLimitWaits()
 	f.Sources = status.Sources
@@ -388,10 +388,10 @@ func (n *Node) certificateFacts() []doctor.Certificate {
 
 // automaticCertificates returns the certificates by ACME that have to be replaced first.
 func (n *Node) automaticCertificates(most int) (all []doctor.Certificate) {
-	if n.automatic.certificates == nil {
+	if n.automatic.Automatic == nil {
 		return nil
 	}
-	for name, c := range n.automatic.certificates.Lives() {
+	for name, c := range n.automatic.Automatic.Lives() {
 		all = append(all, doctor.Certificate{
 			Use:   doctor.ByACME,
 			Names: name,

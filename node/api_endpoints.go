@@ -16,7 +16,7 @@ const endpointService = "endpoint"
 
 // EndpointUse returns how each node uses an endpoint.
 func (n *Node) EndpointUse(ctx context.Context, url string) api.EndpointUse {
-	nodes, unanswered := calls.Values[api.NodeUse](n.calls.callAll(ctx, endpointService, []byte(url)))
+	nodes, unanswered := calls.Values[api.NodeUse](n.calls.CallAll(ctx, endpointService, []byte(url)))
 	return api.EndpointUse{URL: url, Nodes: nodes, Unanswered: unanswered}
 }
 

@@ -34,7 +34,7 @@ func (n *Node) Events(ctx context.Context, mesh bool) api.Events {
 	all := api.Events{Events: []api.Event{}, Unanswered: []api.Unanswered{}}
 	if mesh {
 		var byNode [][]api.Event
-		byNode, all.Unanswered = calls.Values[[]api.Event](n.calls.callSupported(ctx, eventsService, n.eventsQuery()))
+		byNode, all.Unanswered = calls.Values[[]api.Event](n.calls.CallSupported(ctx, eventsService, n.eventsQuery()))
 		all.Events = append(all.Events, slices.Concat(byNode...)...)
 	} else {
 		all.Events = append(all.Events, n.recentEvents(maxEvents)...)

@@ -86,7 +86,7 @@ func (n *Node) Limits(ctx context.Context, key string, mesh bool) []api.LimitUse
 		return n.limitUse(key)
 	}
 	var sum limits.Sum
-	answers, unanswered := calls.Decode[[]api.LimitUse](n.calls.callSupported(ctx, limitService, []byte(key)))
+	answers, unanswered := calls.Decode[[]api.LimitUse](n.calls.CallSupported(ctx, limitService, []byte(key)))
 	tenant := n.tenantIn(key)
 	for _, a := range answers {
 		if tenant != nil { // a node that does not know the tenant also returns the tenants with longer names

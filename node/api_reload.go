@@ -61,7 +61,7 @@ func (n *Node) reloadFiles() []error {
 	if err := n.mesh.ReloadKeys(); err != nil {
 		check(keyring.FileError{Err: err}, "keyring not reloaded; the old keys stay in use")
 	}
-	n.automatic.retry()
+	n.automatic.Retry()
 	check(
 		n.states.Reseal(),
 		"the certificates on disk are still encrypted with an old gossip key, so a restart would lose them",

@@ -38,8 +38,8 @@ func (n *Node) statusWithoutUpstreams() api.Status {
 		Drift:  n.drift.Status(n.members.ExpectedNodes()),
 		Limits: n.limitStatus(),
 
-		Certificates: n.automatic.status(),
-		DNS:          n.dns.status(),
+		Certificates: n.automatic.Status(),
+		DNS:          n.dns.Status(),
 		Sources:      n.sources(),
 		Load:         members.DescribeLoad(n.report.Load()),
 		RestartFor:   loaded(&n.unfinishedWork.restartFor),

@@ -28,7 +28,7 @@ func (n *Node) TenantUsage(ctx context.Context, name string) (api.TenantUsage, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, tenantUsageTimeout)
 	defer cancel()
-	answers, _ := calls.Decode[api.TenantUsage](n.calls.callLive(ctx, tenantUsageService, []byte(name)))
+	answers, _ := calls.Decode[api.TenantUsage](n.calls.CallLive(ctx, tenantUsageService, []byte(name)))
 	for _, a := range answers {
 		usage.Add(a.Value)
 	}

@@ -17,7 +17,7 @@ import (
 type featureMesh struct {
 	mesh    *meshRef
 	members *members.List
-	calls   *meshCalls
+	calls   *members.Caller
 }
 
 func (m featureMesh) Nodes() (all []feature.Node) {
@@ -40,7 +40,7 @@ func (m featureMesh) Call(ctx context.Context, node, service string, request []b
 
 func (m featureMesh) CallAll(ctx context.Context, service string, request []byte) map[string][]byte {
 	answers := map[string][]byte{}
-	for _, r := range m.calls.callAll(ctx, service, request) {
+	for _, r := range m.calls.CallAll(ctx, service, request) {
 		if r.Err == nil {
 			answers[r.Node] = r.Data
 		}
@@ -70,7 +70,7 @@ func loginConfig(n *Node) login.Config {
 		Transport: func(roots *x509.CertPool) http.RoundTripper {
 			return keystore.NewTransportWithCAs(n.addresses.IsForbiddenAddr, roots)
 		},
-		SharesKeys:       n.self.encryptsGossip(),
+		SharesKeys:       n.self.EncryptsGossip(),
 		Push:             n.states.Push,
 		RetireTicketKeys: func() { _ = n.tickets.Retire() }, // they have no file that could fail
 		Secret: func(name string) ([]byte, string, bool) {

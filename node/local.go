@@ -14,7 +14,6 @@ import (
 	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/keystore"
 	"github.com/meshgw/meshgw/node/local"
-	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/migrate"
 	"github.com/meshgw/meshgw/node/settings"
 )
@@ -92,14 +91,6 @@ func (l *localNode) removeReady() {
 	if err := os.Remove(path); err != nil && os.Truncate(path, 0) != nil {
 		l.Log.Warn().Err(err).Msg("could not remove the ready file of an earlier run")
 	}
-}
-
-// encryptsGossip reports whether this node has a gossip key. Without a key, secrets must not leave the machine.
-func (l *localNode) encryptsGossip() bool { return l.Config.Gossip.KeyringFile != "" }
-
-// isAlone reports whether this node knows no other node, from its settings or an earlier run, and expects none.
-func (l *localNode) isAlone() bool {
-	return len(l.Config.Gossip.Join) == 0 && !l.Config.Gossip.JoinOnly && len(members.SavedPeers(l.Dir)) == 0
 }
 
 // dropSharedIdentity returns err. If another node has the same ID, this node gets a new one at

@@ -2,13 +2,11 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"strconv"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/state/confirm"
 	"github.com/meshgw/meshgw/internal/state/saved"
 )
@@ -18,29 +16,6 @@ const (
 	confirmRoutesService = "routes-confirm" // the request is a version in decimal
 	confirmBanService    = "bans-confirm"   // the request is the entry of the ban
 )
-
-// confirmingMesh returns the mesh as a wait sees it. It may be called before the mesh exists.
-func (n *Node) confirmingMesh() confirm.Mesh {
-	return confirm.Mesh{
-		Node:   n.self.Config.Node.Name,
-		Region: n.self.Config.Node.Region,
-		Members: func() (all []confirm.Member) {
-			for _, info := range n.members.All() {
-				if m := info.Member; m.Node && (m.Status == api.MemberAlive || m.Status == api.MemberFailed) {
-					all = append(all, confirm.Member{Name: m.Name, Region: m.Region, FailedAt: m.Failed})
-				}
-			}
-			return all
-		},
-		Call: func(ctx context.Context, node, service string, request []byte) ([]byte, error) {
-			answer, err := n.mesh.Call(ctx, node, service, request)
-			if errors.Is(err, gossip.ErrNoService) {
-				return nil, confirm.ErrUnsupported
-			}
-			return answer, err
-		},
-	}
-}
 
 // serveConfirmRoutes answers a call of confirmRoutesService.
 func (n *Node) serveConfirmRoutes(request []byte) ([]byte, error) {
@@ -59,16 +34,16 @@ type confirmer struct{ n *Node }
 
 func (c confirmer) ConfirmRoutes(ctx context.Context, node string, version uint64) error {
 	// Gossip carries the routes around a broken link, so the confirmation must get around it too.
-	_, err := c.n.calls.callWithDetour(ctx, node, confirmRoutesService, strconv.AppendUint(nil, version, 10))
+	_, err := c.n.calls.CallWithDetour(ctx, node, confirmRoutesService, strconv.AppendUint(nil, version, 10))
 	return err
 }
 
 func (c confirmer) AwaitSecret(ctx context.Context, name string, o api.WaitOptions) api.Confirmations {
-	return c.n.confirmingMesh().Await(ctx, o, c.n.secrets.ConfirmRequest(name))
+	return c.n.calls.Confirming().Await(ctx, o, c.n.secrets.ConfirmRequest(name))
 }
 
 func (c confirmer) AwaitBan(ctx context.Context, network netip.Prefix, o api.WaitOptions) api.Confirmations {
-	return c.n.confirmingMesh().Await(ctx, o, confirm.Request{
+	return c.n.calls.Confirming().Await(ctx, o, confirm.Request{
 		Service: confirmBanService,
 		Body:    c.n.bans.Entry(network),
 		Flush:   func() error { return nil }, // each change of a ban is written

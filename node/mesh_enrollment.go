@@ -34,7 +34,7 @@ func (n *Node) sharedSecrets() (all []string) {
 	if len(names) > 0 {
 		all = append(all, "the secrets of the mesh, which 'meshgw secret put' replaces: "+strings.Join(names, ", "))
 	}
-	if n.automatic.certificates != nil {
+	if n.automatic.Automatic != nil {
 		const keys = "the private keys of the ACME certificates and of the ACME account, " +
 			"which 'meshgw cert replace' replaces"
 		all = append(all, keys)

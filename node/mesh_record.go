@@ -22,14 +22,14 @@ func (n *Node) openRecord() (err error) {
 	if n.record, err = meshrecord.Open(dir, hasData, n.self.Log); err != nil {
 		return err
 	}
-	if n.self.isAlone() && n.record.Status() == meshrecord.Empty {
+	if members.IsAlone(&n.self.Node) && n.record.Status() == meshrecord.Empty {
 		n.record.MarkComplete(true) // the node founds a mesh
 	}
 	n.establishment = startup.NewIDWatcher(startup.IDConfig{
 		Record:     n.record,
-		HasStarted: func() bool { return n.self.isAlone() || n.startup.IsDone() },
+		HasStarted: func() bool { return members.IsAlone(&n.self.Node) || n.startup.IsDone() },
 		HasData:    n.hasTenantOrSecret,
-		HasPeer:    func() bool { return n.limitMesh.hasPeers() },
+		HasPeer:    func() bool { return n.limitMesh.HasPeers() },
 		Secret:     func() []byte { return n.limitState.MeshSecret() },
 		Compare:    n.compareLimitSecrets,
 	})
@@ -68,7 +68,7 @@ func (n *Node) newFetcher() *startup.Fetcher {
 		Record:    n.record,
 		States:    n.states,
 		Routes:    routesState,
-		Alone:     n.self.isAlone(),
+		Alone:     members.IsAlone(&n.self.Node),
 		Committed: n.establishment.Changed,
 		IsReady: func(id string) bool {
 			return slices.ContainsFunc(n.members.Roster.Nodes(), func(peer roster.Report) bool {

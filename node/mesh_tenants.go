@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -13,8 +14,8 @@ func newTenants(n *Node) *tenants.Store {
 		Now:         n.self.Now,
 		Log:         n.self.Log,
 		Tables:      n.tablesInService,
-		HasCaughtUp: func() bool { return isClosed(n.mesh.Synced(tenantsState)) },
-		Mesh:        n.confirmingMesh(),
+		HasCaughtUp: func() bool { return loop.IsClosed(n.mesh.Synced(tenantsState)) },
+		Mesh:        n.calls.Confirming(),
 	})
 }
 

@@ -27,6 +27,7 @@ import (
 	"github.com/meshgw/meshgw/node/listeners"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/members/reach"
+	"github.com/meshgw/meshgw/node/nameserver"
 	"github.com/meshgw/meshgw/node/regions"
 	"github.com/meshgw/meshgw/node/routes"
 	"github.com/meshgw/meshgw/node/routes/drift"
@@ -52,7 +53,7 @@ type Node struct {
 	mesh    *meshRef
 	members *members.List
 	reach   *reach.Monitor
-	calls   *meshCalls
+	calls   *members.Caller
 	states  *saved.Table
 	record  *meshrecord.Record
 	peers   *members.PeerSaver
@@ -62,7 +63,7 @@ type Node struct {
 	trials      *trials.Trials
 	limitState  *limits.State
 	limiter     *limits.Limiter
-	limitMesh   limitMesh
+	limitMesh   members.LimitMesh
 	bans        *bans.Bans
 	sets        *endpointsets.Sets
 	secrets     *secrets.Secrets
@@ -72,7 +73,7 @@ type Node struct {
 	credentials *keystore.Store
 	meshTLS     *keystore.MeshTLS
 	enrollment  *enroll.Node // nil unless the mesh certificate is automatic
-	automatic   *automaticTLS
+	automatic   *certificates.Coordinator
 	needs       *requirements
 	features    features
 	lastBackup  *backup.LastSave
@@ -81,7 +82,7 @@ type Node struct {
 	tableListeners *listeners.FromTable
 	addresses      *listeners.Addresses
 	admin          adminPort
-	dns            *meshDNS
+	dns            *nameserver.MeshDNS
 	plane          *dataplane.Server
 
 	report        *availability.Report
@@ -156,8 +157,8 @@ func (n *Node) Run(ctx context.Context) error {
 		n.watchCertificates,
 	}
 	loops = append(loops, n.features.loops()...)
-	if n.automatic.certificates != nil {
-		n.replacer = certificates.NewReplacer(n.automatic.certificates)
+	if n.automatic.Automatic != nil {
+		n.replacer = certificates.NewReplacer(n.automatic.Automatic)
 		loops = append(loops, n.replacer.Run)
 	}
 	serveAdmin := func(ctx context.Context) error { return n.admin.serve(ctx, n) }
@@ -168,7 +169,7 @@ func (n *Node) Run(ctx context.Context) error {
 func (n *Node) createAPIParts() {
 	n.keys = &members.Keys{
 		Mesh:    n.mesh.Mesh,
-		CallAll: n.calls.callAll,
+		CallAll: n.calls.CallAll,
 		Dir:     n.self.Dir,
 		Log:     n.self.Log,
 		Reseal:  n.states.Reseal,
@@ -179,7 +180,7 @@ func (n *Node) createAPIParts() {
 	n.endpointTraffic = traffic.NewEndpointReports(traffic.EndpointConfig{
 		Endpoints: n.plane.EachEndpoint,
 		Members:   func() int { return len(n.mesh.Members()) },
-		CallAll:   n.calls.callAll,
+		CallAll:   n.calls.CallAll,
 	})
 	n.observability.registry.MustRegister(collector{n})
 }
@@ -197,7 +198,7 @@ func (n *Node) services() map[string]gossip.Service {
 		eventsService:                 n.serveEvents,
 		limitService:                  func(key []byte) ([]byte, error) { return json.Marshal(n.limitUse(string(key))) },
 		endpointService:               n.serveEndpoint,
-		acmeService:                   func(q []byte) ([]byte, error) { return n.automatic.serveChallenge(q) },
+		certificates.ChallengeService: func(q []byte) ([]byte, error) { return n.automatic.ServeChallenge(q) },
 
 		members.FailedService: func([]byte) ([]byte, error) { return json.Marshal(n.FailedMembers().Own()) },
 
@@ -208,21 +209,12 @@ func (n *Node) services() map[string]gossip.Service {
 		confirmBanService:      func(q []byte) ([]byte, error) { return n.bans.ServeConfirm(q) },
 		confirmRoutesService:   n.serveConfirmRoutes,
 
-		members.RemoveKeyService: func(q []byte) ([]byte, error) { return n.keys.ServeRemove(q) },
-		challengeService:         func(q []byte) ([]byte, error) { return n.dns.serveChallenges(q) },
+		members.RemoveKeyService:    func(q []byte) ([]byte, error) { return n.keys.ServeRemove(q) },
+		nameserver.ChallengeService: func(q []byte) ([]byte, error) { return n.dns.ServeChallenges(q) },
 
 		traffic.Service:         func(q []byte) ([]byte, error) { return n.observability.reports.Serve(q) },
 		traffic.HistoryService:  func(q []byte) ([]byte, error) { return n.observability.reports.ServeHistory(q) },
 		traffic.EndpointService: func(q []byte) ([]byte, error) { return n.endpointTraffic.Serve(q) },
-	}
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
 	}
 }
 

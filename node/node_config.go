@@ -3,6 +3,7 @@ package node
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"maps"
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
@@ -75,7 +76,7 @@ func (n *Node) planeConfig() dataplane.Config {
 		traced = n.observability.spans.Add
 	}
 	var challenge func(host, token string) string
-	if c := n.automatic.certificates; c != nil {
+	if c := n.automatic.Automatic; c != nil {
 		challenge = c.HTTPChallenge
 	}
 	live := n.self.Live.Load()
@@ -119,4 +120,11 @@ func (n *Node) planeConfig() dataplane.Config {
 		MaxRequestLine:   n.self.Config.MaxRequestLine,
 		MaxHeader:        n.self.Config.MaxHeader,
 	}
+}
+
+// datagramServices returns the receivers of all datagrams, by service.
+func (n *Node) datagramServices() map[string]func([]byte) {
+	services := n.states.Datagrams()
+	maps.Copy(services, n.limiter.Services())
+	return services
 }

@@ -29,7 +29,7 @@ func (n *Node) useStates() string {
 func (n *Node) tableServed() {
 	n.publishTables()
 	n.tableListeners.Sync()
-	n.automatic.setRoutes(n.routes.Table())
+	n.automatic.SetTable(n.routes.Table())
 	n.report.Publish()
 	n.tallies.TableChanged()
 }
@@ -71,7 +71,7 @@ func (n *Node) memberChanged(m gossip.Member, change gossip.Change) {
 		n.record.MarkJoined()
 	}
 	n.limiter.MembersChanged()
-	n.automatic.membersChanged()
+	n.automatic.MembersChanged()
 	for _, id := range n.gone.Update(m.Name, change, n.members.Roster.Nodes()) {
 		n.members.Roster.Delete(id)
 		n.health.DeleteNode(id)

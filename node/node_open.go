@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net"
 	"slices"
 	"time"
 
@@ -15,15 +16,18 @@ import (
 	"github.com/meshgw/meshgw/node/availability"
 	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/bans"
+	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/endpointsets"
 	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/health"
+	"github.com/meshgw/meshgw/node/health/meshhealth"
 	"github.com/meshgw/meshgw/node/keystore"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/listeners"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/members/reach"
 	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/node/nameserver"
 	"github.com/meshgw/meshgw/node/regions"
 	"github.com/meshgw/meshgw/node/routes"
 	"github.com/meshgw/meshgw/node/routes/drift"
@@ -62,11 +66,11 @@ func (n *Node) open(queries map[string]func([]byte) []byte, services map[string]
 		Self:        n.self.Identity,
 		Large:       n.self.env.LargeMesh,
 		ForgetAfter: n.self.Config.Gossip.ForgetFailedAfter,
-		IsSynced:    func() bool { return isClosed(n.mesh.Synced(nodesState)) },
+		IsSynced:    func() bool { return loop.IsClosed(n.mesh.Synced(nodesState)) },
 	})
-	n.reach = reach.NewMonitor(gossipPort{n.self, n.mesh, n.members})
-	n.calls = newMeshCalls(n.self, n.mesh, n.members)
-	n.states = saved.NewTable(n.self.encryptsGossip())
+	n.reach = reach.NewMonitor(members.GossipPort{Mesh: n.mesh, List: n.members, Network: n.self.env.Gossip})
+	n.calls = members.NewCaller(&n.self.Node, n.mesh, n.members)
+	n.states = saved.NewTable(n.self.EncryptsGossip())
 
 	if err := n.loadStates(); err != nil {
 		return err
@@ -130,7 +134,7 @@ func (n *Node) loadStates() (err error) {
 		Node:        cfg.Node.Name,
 		File:        cfg.RoutesFile,
 		Upstream:    cfg.Upstream,
-		Alone:       self.isAlone(),
+		Alone:       members.IsAlone(&self.Node),
 		Now:         self.Now,
 		Unsupported: dataplane.Unsupported,
 		Lacks: func(rules []*routetable.CompiledRoute, upstreams []*routetable.CompiledUpstream) []api.Mistake {
@@ -153,7 +157,7 @@ func (n *Node) loadStates() (err error) {
 		return err
 	}
 	n.sets = endpointsets.New(cfg.Node.Name, cfg.Node.Region, self.Now, func() { n.plane.RefreshEndpoints() })
-	n.secrets = secrets.New(self.encryptsGossip, self.Now, n.tablesInService, n.secretsChanged)
+	n.secrets = secrets.New(self.EncryptsGossip, self.Now, n.tablesInService, n.secretsChanged)
 	n.tickets = rotating.New(rotating.Config{
 		Name:     ticketKeysState,
 		Lifetime: listeners.TicketLifetime,
@@ -184,19 +188,19 @@ func (n *Node) createParts() (err error) {
 	if n.meshTLS, err = keystore.LoadMeshTLS(self.Config.Node.Name, self.Config.MeshTLS, self.Now); err != nil {
 		return err
 	}
-	if n.automatic, err = newAutomaticTLS(self, n.members, n.ports.FilesForClients); err != nil {
+	if n.automatic, err = certificates.NewCoordinator(&self.Node, n.members, n.ports.FilesForClients); err != nil {
 		return err
 	}
-	n.automatic.askThrough(askTransport(n))
+	n.automatic.AskThrough(askTransport(n))
 	n.needs = newRequirements(self, n.routes, n.members, &n.features, n.credentials, n.secrets.Find)
 
-	publicAddresses := formatAddresses(self.Config.DNS.PublicAddresses)
+	publicAddresses := nameserver.FormatAddresses(self.Config.DNS.PublicAddresses)
 	n.report = availability.NewReport(
 		&self.Node,
 		n.members.Roster,
 		n.routes,
 		n.addresses,
-		n.automatic.sharedAuthority(),
+		n.automatic.SharedAuthority(),
 		publicAddresses,
 		n.states.Pusher(nodesState),
 	)
@@ -206,13 +210,9 @@ func (n *Node) createParts() (err error) {
 	n.convergence = drift.NewConvergence(n.observability.registry)
 	n.gone = members.GoneMembers{}
 	n.peers = members.NewPeerSaver(&self.Node, n.mesh)
-	n.dns = newMeshDNS(self, n.mesh, n.members, n.reach, n.report)
+	n.dns = nameserver.NewMeshDNS(&self.Node, n.mesh, n.members, n.reach, n.report.Phase)
 
-	n.limitMesh = limitMesh{
-		gossipPort: gossipPort{self, n.mesh, n.members},
-		reach:      n.reach,
-		absent:     members.NewAbsentPeers(self.Config.Gossip),
-	}
+	n.limitMesh = members.NewLimitMesh(&self.Node, n.mesh, n.members, n.reach)
 	n.limiter = limits.Config{
 		ReclaimAfter: self.Config.Gossip.ReclaimLimitsAfter,
 		Reach:        n.reach,
@@ -226,12 +226,7 @@ func (n *Node) createParts() (err error) {
 		Routes:      n.routes,
 		Now:         self.Now,
 		Log:         self.Log,
-		Mesh: trialMesh{
-			mesh:     n.mesh,
-			members:  n.members,
-			requests: n.observability.requests,
-			publish:  n.publishTables,
-		},
+		Mesh:        meshroutes.TrialMesh(n.mesh, n.members, n.observability.requests, n.publishTables),
 	})
 	n.features.create(n)
 	n.lastBackup = backup.OpenLastSave(self.Dir, self.Now, self.Log)
@@ -265,17 +260,17 @@ func (n *Node) openPorts(fetcher *startup.Fetcher) (err error) {
 	if err := n.mesh.Listen(); err != nil {
 		return err
 	}
-	n.automatic.open(n.mesh.Mesh, n.addresses.Announced.Load, n.dns.publisher)
+	n.automatic.Open(n.mesh.Mesh, n.addresses.Announced.Load, n.dns.Publisher)
 	if err := n.states.Open(n.self.Dir, n.mesh.Mesh, fetcher.MeshFor, n.self.Log); err != nil {
 		return err
 	}
 	if !n.self.IsSimulated {
 		n.ports.TakePassed(n.self.Log)
 	}
-	if n.ports.Bound.DNS, err = n.dns.listen(n.ports.Passed, n.observability.registry); err != nil {
+	if n.ports.Bound.DNS, err = n.dns.Listen(n.openDNSSockets, n.observability.registry); err != nil {
 		return err
 	}
-	if err := n.ports.Open(&n.self.Node, n.automatic.certificates, n.meshTLS); err != nil {
+	if err := n.ports.Open(&n.self.Node, n.automatic.Automatic, n.meshTLS); err != nil {
 		return err
 	}
 	n.admin.local = n.admin.newLocalAccess(n.self, n.ports.Bound.Admin)
@@ -297,7 +292,7 @@ func (n *Node) createDataPlane() {
 	n.features.prepare(current, nil)
 	n.plane.Publish(current, nil)
 	n.credentials.Retain(current)
-	n.automatic.setRoutes(current)
+	n.automatic.SetTable(current)
 	n.regionLinks = regions.NewLinks(regions.LinksConfig{
 		Region:     n.self.Config.Node.Region,
 		Enabled:    n.self.Config.Listen.Mesh != "",
@@ -335,7 +330,7 @@ func (n *Node) tableHooks() routes.Hooks {
 
 // trialRoutes returns the route table together with the checks and trials that involve the whole mesh.
 func (n *Node) trialRoutes() meshroutes.Routes {
-	return meshroutes.New(n.routes, n.trials, n.calls.callAll).During(n.startup)
+	return meshroutes.New(n.routes, n.trials, n.calls.CallAll).During(n.startup)
 }
 
 // close releases what open has acquired, unless serve has closed it.
@@ -344,7 +339,7 @@ func (n *Node) close() {
 		n.ports.Close()
 	}
 	if n.dns != nil {
-		n.dns.close()
+		n.dns.Close()
 	}
 	if n.mesh != nil && n.mesh.Mesh != nil {
 		n.mesh.Close()
@@ -354,11 +349,23 @@ func (n *Node) close() {
 
 // awaitPeers returns when the limiter knows the other nodes, and the data plane can send requests to their regions.
 func (n *Node) awaitPeers(ctx context.Context) {
-	n.limitMesh.introduceTo(ctx, n.limiter)
+	n.limitMesh.IntroduceTo(ctx, n.limiter)
 	n.releaseRequests()
 	region := n.self.Config.Node.Region
 	isElsewhere := func(info members.Info) bool { return info.Alive() && info.Member.Node && info.Member.Region != region }
 	if slices.ContainsFunc(n.members.All(), isElsewhere) {
-		loop.Pause(ctx, planningDelay)
+		loop.Pause(ctx, meshhealth.PlanningDelay)
 	}
+}
+
+// openDNSSockets lets systemd keep the sockets during a restart. Resolvers avoid a name server for up to a minute after
+// they have found its port closed, and by then the next name server may be restarting.
+func (n *Node) openDNSSockets(addr string) (net.PacketConn, net.Listener, error) {
+	switch {
+	case n.self.env.Gossip != nil:
+		return n.self.env.Gossip.Listen(addr)
+	case n.ports.Passed != nil:
+		return n.ports.Passed.ListenWithUDP("zone.dns", addr, gossip.Sockets{}.Listen)
+	}
+	return gossip.Sockets{}.Listen(addr)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/node/health/meshhealth"
 	"github.com/meshgw/meshgw/node/members"
 )
 
@@ -88,17 +89,17 @@ func (n *Node) drainAfterLeaving(ctx context.Context) {
 
 // loops returns the parts that need no special order at the end.
 func (n *Node) loops() []func(context.Context) {
-	health := healthExchange{
-		health:  n.health,
-		mesh:    n.mesh.Mesh,
-		plane:   n.plane,
-		members: n.members,
-		reach:   n.reach,
-		self:    n.report.State,
-		trials:  n.trials.Holders,
+	health := meshhealth.Exchange{
+		Health:  n.health,
+		Mesh:    n.mesh.Mesh,
+		Plane:   n.plane,
+		Members: n.members,
+		Reach:   n.reach,
+		Self:    n.report.State,
+		Trials:  n.trials.Holders,
 	}
 	if n.enrollment != nil {
-		health.revoked = n.enrollment.Shunned
+		health.Revoked = n.enrollment.Shunned
 	}
 	sendTally := func(node string, message []byte) { n.mesh.SendDatagram(node, nodesState, message) }
 	all := []func(context.Context){
@@ -107,7 +108,7 @@ func (n *Node) loops() []func(context.Context) {
 		n.states.Run,
 		n.record.Run,
 		n.establishment.Run,
-		health.run,
+		health.Run,
 		n.peers.Run,
 		n.credentials.Run,
 		n.bans.Run,
@@ -128,8 +129,8 @@ func (n *Node) loops() []func(context.Context) {
 		},
 		n.tableListeners.Run,
 	}
-	all = append(all, n.dns.loops()...)
-	if c := n.automatic.certificates; c != nil {
+	all = append(all, n.dns.Loops()...)
+	if c := n.automatic.Automatic; c != nil {
 		all = append(all, c.Run)
 	}
 	if !n.self.IsSimulated { // there is a real network to test

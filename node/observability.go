@@ -8,6 +8,7 @@ import (
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/internal/telemetry/tracing"
 	"github.com/meshgw/meshgw/node/availability"
+	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/traffic"
 )
 
@@ -23,7 +24,7 @@ type observability struct {
 func newObservability(
 	self *localNode,
 	mesh *meshRef,
-	calls *meshCalls,
+	calls *members.Caller,
 	report *availability.Report,
 ) (*observability, error) {
 	spans, err := newExporter(&self.Config, self.Build, self.Log)
@@ -47,8 +48,8 @@ func newObservability(
 		Now:     self.Now,
 		CPU:     func() float64 { return report.Load().CPU },
 		Members: func() int { return len(mesh.Members()) },
-		CallAll: calls.callAll,
-		Call:    calls.callNode,
+		CallAll: calls.CallAll,
+		Call:    calls.CallNode,
 	}, o.traffic)
 	return o, nil
 }

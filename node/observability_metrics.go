@@ -288,7 +288,7 @@ func (n collector) collectCertificates(set setter) {
 
 // collectACME counts the host names that get certificates by ACME.
 func (n collector) collectACME(set setter) {
-	if c := n.automatic.status(); c != nil {
+	if c := n.automatic.Status(); c != nil {
 		for state, names := range map[string]int{"valid": c.Valid - c.Failing, "failing": c.Failing, "missing": c.Missing} {
 			set("acme_certificates", float64(names), state)
 		}
@@ -303,7 +303,7 @@ func (n collector) collectACME(set setter) {
 			}
 		}
 		set("acme_unreachable", oneIfSet(c.Unreachable))
-		set("acme_gossip_received_bytes_total", float64(n.automatic.certificates.Store().Received()))
+		set("acme_gossip_received_bytes_total", float64(n.automatic.Automatic.Store().Received()))
 	}
 }
 

@@ -4,22 +4,26 @@ import (
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/certificates"
+	"github.com/meshgw/meshgw/node/health"
+	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/routes/trials"
 )
 
 // Names of the replicated states. Other nodes know them, so they cannot change.
 const (
-	nodesState        = "nodes"
+	nodesState        = members.StateName
 	routesState       = "routes"
-	healthState       = "health"
-	limitsState       = "limits"
+	healthState       = health.StateName
+	limitsState       = limits.StateName
 	ledgerState       = "ledger"
 	bansState         = "bans"
 	rotationState     = "asks"
-	trialsState       = "trials"
+	trialsState       = trials.StateName
 	endpointSetsState = "endpoint-sets"
 	secretsState      = "secrets"
 	tenantsState      = "tenants"
-	certificatesState = "certificates"
+	certificatesState = certificates.StateName
 	ticketKeysState   = "ticket-keys"
 )
 
@@ -87,7 +91,7 @@ func (n *Node) stateRows() []saved.Row {
 		n.tickets.Row(),
 		n.retiredKeys.Row(),
 	}
-	if c := n.automatic.certificates; c != nil {
+	if c := n.automatic.Automatic; c != nil {
 		rows = append(rows, saved.Row{
 			Name:        certificatesState,
 			State:       c.Store(),

@@ -61,7 +61,7 @@ func addEntry(t *testing.T, n *Node, row saved.Row, text string) (marker []byte)
 	case secretsState:
 		_, err = n.secrets.PutSecret(api.SecretRequest{Name: text, Content: "x"}, "")
 	case certificatesState:
-		n.automatic.certificates.Store().SetAccount(time.Now(), text)
+		n.automatic.Automatic.Store().SetAccount(time.Now(), text)
 	case "login-keys":
 		keys := rotating.New(rotating.Config{Now: time.Now, Push: func(string) {}})
 		marker = keys.Seal("", nil)[:12] // the ID of the key

@@ -25,6 +25,9 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
+// StateName is the name of the replicated state. Other nodes know it, so it cannot change.
+const StateName = "certificates"
+
 const (
 	orderTimeout  = 9 * time.Minute // less than issuance.MaxOrderTime
 	maxRest       = 30 * time.Second

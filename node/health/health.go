@@ -12,6 +12,9 @@ import (
 	"github.com/meshgw/meshgw/internal/state/crdt"
 )
 
+// StateName is the name of the replicated state. Other nodes know it, so it cannot change.
+const StateName = "health"
+
 // Each node writes a few keys. Verdicts change seldom and are sent at once. Loads are sent when they have changed
 // enough; in a large mesh, only the sums of each region are: see failover.LoadSum.
 const (

@@ -20,6 +20,9 @@ import (
 	"github.com/meshgw/meshgw/quota"
 )
 
+// StateName is the name of the replicated state. Other nodes know it, so it cannot change.
+const StateName = "limits"
+
 // State is replicated by gossip and kept on disk: the secret that keys are hashed with, and
 // what was charged for long quotas. It implements gossip.State. No request waits for it.
 type State struct {

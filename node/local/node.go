@@ -28,3 +28,6 @@ type Node struct {
 	Listen      func(addr string) (net.Listener, error) // opens a TCP port
 	IsSimulated bool                                    // listen does not use the network of this machine
 }
+
+// EncryptsGossip reports whether this node has a gossip key. Without a key, secrets must not leave the machine.
+func (n *Node) EncryptsGossip() bool { return n.Config.Gossip.KeyringFile != "" }

@@ -19,6 +19,9 @@ import (
 	"github.com/meshgw/meshgw/quota"
 )
 
+// StateName is the name of the replicated state. Other nodes know it, so it cannot change.
+const StateName = "nodes"
+
 // Mesh is the part of gossip.Mesh that knows the members.
 type Mesh interface {
 	Members() []gossip.Member // sorted by name

@@ -72,3 +72,8 @@ func samePeers(a, b []gossip.Peer) bool {
 			now.Seen.Sub(was.Seen) <= time.Minute
 	})
 }
+
+// IsAlone reports whether this node knows no other node, from its settings or an earlier run, and expects none.
+func IsAlone(self *local.Node) bool {
+	return len(self.Config.Gossip.Join) == 0 && !self.Config.Gossip.JoinOnly && len(SavedPeers(self.Dir)) == 0
+}

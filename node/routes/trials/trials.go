@@ -21,6 +21,9 @@ import (
 	"github.com/meshgw/meshgw/routetable/trial"
 )
 
+// StateName is the name of the replicated state. Other nodes know it, so it cannot change.
+const StateName = "trials"
+
 // Mesh connects the trials of a node with its other parts.
 type Mesh interface {
 	// Members returns the living nodes, this one included, sorted by name.

@@ -1,4 +1,4 @@
-package node
+package meshhealth
 
 import (
 	"slices"
@@ -23,12 +23,12 @@ func TestHowLongAFailedNodeStaysAGateway(t *testing.T) {
 		failed.Addr = "10.0.0.1:7946"
 		failed.Failed = time.Now()
 		report := roster.Report{Capability: roster.OldestCapability, Region: tt.region, Listen: roster.Listen{Mesh: "10.0.0.1:7443"}}
-		x := healthExchange{
-			health:  health.New("id-b", 1, "eu"),
-			members: testMembers(t, map[string]roster.Report{"a": report}, failed, member("b", api.MemberAlive)),
-			self:    func() roster.Report { return roster.Report{Name: "b", Region: "eu"} },
-			trials:  func() map[string]string { return nil },
-			revoked: func() string { return tt.shunned },
+		x := Exchange{
+			Health:  health.New("id-b", 1, "eu"),
+			Members: testMembers(t, map[string]roster.Report{"a": report}, failed, member("b", api.MemberAlive)),
+			Self:    func() roster.Report { return roster.Report{Name: "b", Region: "eu"} },
+			Trials:  func() map[string]string { return nil },
+			Revoked: func() string { return tt.shunned },
 		}
 		for age := time.Duration(0); age < time.Minute; age += healthInterval {
 			x.updateMesh(failed.Failed.Add(age))

@@ -1,4 +1,5 @@
-package node
+// Package meshhealth exchanges endpoint health and spare capacity between the data plane and the other nodes.
+package meshhealth
 
 import (
 	"context"
@@ -13,7 +14,6 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/sched/pause"
 	"github.com/meshgw/meshgw/node/health"
@@ -28,27 +28,33 @@ const (
 	loadInterval   = time.Second            // how often this node sends its spare capacity and a heartbeat
 	rttInterval    = 5 * time.Second        // how often round-trip times are read again, at most; they change all the time
 
-	// planningDelay is how long the report of a node takes to affect the choice of regions. The health exchange and the
+	// PlanningDelay is how long the report of a node takes to affect the choice of regions. The health exchange and the
 	// data plane each pass it on at their next tick.
-	planningDelay = healthInterval + pause.Interval + 20*time.Millisecond
+	PlanningDelay = healthInterval + pause.Interval + 20*time.Millisecond
 )
 
-// healthExchange publishes the endpoint health and spare capacity of this node, and passes
+// Mesh is the part of gossip.Mesh that an Exchange uses.
+type Mesh interface {
+	members.Transport
+	Ping(name string) (rtt time.Duration, answered bool)
+}
+
+// Exchange publishes the endpoint health and spare capacity of this node, and passes
 // the reports of others to the data plane.
-type healthExchange struct {
-	health  *health.State
-	mesh    *gossip.Mesh
-	plane   *dataplane.Server
-	members *members.List
-	reach   *reach.Monitor
-	self    func() roster.Report     // report of this node
-	trials  func() map[string]string // see dataplane.Mesh
-	revoked func() string            // names a node that must get no requests, because it is being revoked; may be nil
+type Exchange struct {
+	Health  *health.State
+	Mesh    Mesh
+	Plane   *dataplane.Server
+	Members *members.List
+	Reach   *reach.Monitor
+	Self    func() roster.Report     // report of this node
+	Trials  func() map[string]string // see dataplane.Mesh
+	Revoked func() string            // names a node that must get no requests, because it is being revoked; may be nil
 
 	known   *dataplane.Mesh // the last snapshot
 	knownAt time.Time
 	knownOf [4]uint64              // revisions of what it was made of
-	shunned string                 // the result of revoked that it was made of
+	shunned string                 // the result of Revoked that it was made of
 	states  map[string]reach.State // the reachability that it was made of
 	living  int                    // nodes, this one included
 
@@ -65,34 +71,34 @@ type healthExchange struct {
 	breakers  failover.OpenBreakers
 }
 
-// run exchanges health until ctx ends.
-func (x *healthExchange) run(ctx context.Context) {
+// Run exchanges health until ctx ends.
+func (x *Exchange) Run(ctx context.Context) {
 	var meter sync.WaitGroup
 	defer meter.Wait()
-	meter.Go(func() { x.distances.Run(ctx, x.self().Name, x.mesh.Ping) })
+	meter.Go(func() { x.distances.Run(ctx, x.Self().Name, x.Mesh.Ping) })
 	var reported time.Time
 	var former members.FormerNodes
 	cleaned := time.Now()
 	loop.Every(ctx, healthInterval, func(now time.Time) {
 		if now.Sub(cleaned) >= members.CleanInterval {
 			cleaned = now
-			former.Clean(x.members, x.health)
+			former.Clean(x.Members, x.Health)
 		}
-		if states := x.reach.States(now); !maps.Equal(states, x.states) {
+		if states := x.Reach.States(now); !maps.Equal(states, x.states) {
 			x.states = states
 			x.known = nil
 		}
 		x.updateMeasuredPeers()
 		if changed := x.updateMesh(now); changed {
-			x.plane.SetMesh(x.known)
+			x.Plane.SetMesh(x.known)
 		}
 		due := now.Sub(reported) >= loadInterval
 		if !due && x.isIdle(now) {
 			return
 		}
 		mayDiffer := x.collectVerdicts()
-		if (mayDiffer || due) && x.health.SetVerdicts(x.verdicts(now)) {
-			x.mesh.Push(healthState)
+		if (mayDiffer || due) && x.Health.SetVerdicts(x.verdicts(now)) {
+			x.Mesh.Push(health.StateName)
 		}
 		if due {
 			reported = now
@@ -103,14 +109,14 @@ func (x *healthExchange) run(ctx context.Context) {
 }
 
 // updateMeasuredPeers passes the live nodes to the meter of round trips if they have changed.
-func (x *healthExchange) updateMeasuredPeers() {
-	revision := x.mesh.Revision()
+func (x *Exchange) updateMeasuredPeers() {
+	revision := x.Mesh.Revision()
 	if revision == x.measuredOf {
 		return
 	}
 	x.measuredOf = revision
 	byRegion := map[string][]string{}
-	for _, member := range x.mesh.Members() {
+	for _, member := range x.Mesh.Members() {
 		if member.Node && !member.Self && member.Status == api.MemberAlive {
 			byRegion[member.Region] = append(byRegion[member.Region], member.Name)
 		}
@@ -123,35 +129,35 @@ const idleAfter = 10 * time.Second
 
 // isIdle reports whether this node hardly learns anything about endpoints, since it neither has requests nor checks any.
 // Then it is enough to look at all of them once a second; there may be thousands.
-func (x *healthExchange) isIdle(now time.Time) bool {
-	if load := x.plane.Load(); load.Inflight > 0 || load.Requests != x.requests {
+func (x *Exchange) isIdle(now time.Time) bool {
+	if load := x.Plane.Load(); load.Inflight > 0 || load.Requests != x.requests {
 		x.requests = load.Requests
 		x.usedAt = now
 	}
-	return now.Sub(x.usedAt) >= idleAfter && !x.plane.Checks()
+	return now.Sub(x.usedAt) >= idleAfter && !x.Plane.Checks()
 }
 
 // sendHeartbeats sends one to each node that checks the same endpoints and has to hear from this one now.
-func (x *healthExchange) sendHeartbeats(now time.Time) {
-	for _, partner := range x.health.Partners.Due(now, x.plane.CheckPartners()) {
-		x.mesh.SendDatagram(partner, healthState, failover.AppendHeartbeat(nil, x.self().Name))
+func (x *Exchange) sendHeartbeats(now time.Time) {
+	for _, partner := range x.Health.Partners.Due(now, x.Plane.CheckPartners()) {
+		x.Mesh.SendDatagram(partner, health.StateName, failover.AppendHeartbeat(nil, x.Self().Name))
 	}
 }
 
 // offeredCapacity returns the requests that this node can take over from other regions. An isolated node offers them
 // too, because it may be the last node that can serve them.
-func (x *healthExchange) offeredCapacity() []failover.Load {
-	l := x.self().Load
-	return x.plane.Loads(l.RequestsPerSecond, l.CPU)
+func (x *Exchange) offeredCapacity() []failover.Load {
+	l := x.Self().Load
+	return x.Plane.Loads(l.RequestsPerSecond, l.CPU)
 }
 
 // updateMesh makes a new snapshot of the live nodes if anything has changed, and returns whether it did.
-func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
+func (x *Exchange) updateMesh(now time.Time) (changed bool) {
 	// The revisions are read before the rest, so that no change is missed.
-	revisions := x.members.Revisions()
-	of := [...]uint64{revisions[0], revisions[1], x.health.Revision(), x.distances.Revision()}
-	if x.revoked != nil {
-		if name := x.revoked(); name != x.shunned {
+	revisions := x.Members.Revisions()
+	of := [...]uint64{revisions[0], revisions[1], x.Health.Revision(), x.distances.Revision()}
+	if x.Revoked != nil {
+		if name := x.Revoked(); name != x.shunned {
 			x.shunned = name
 			x.known = nil
 		}
@@ -159,7 +165,7 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 	isCurrent := x.known != nil &&
 		of == x.knownOf &&
 		now.Sub(x.knownAt) < max(rttInterval, members.RTTAge(x.living)) &&
-		maps.Equal(x.known.Trials, x.trials()) &&
+		maps.Equal(x.known.Trials, x.Trials()) &&
 		!x.hasRefutationTimeEnded(now)
 	if isCurrent {
 		return false
@@ -171,12 +177,12 @@ func (x *healthExchange) updateMesh(now time.Time) (changed bool) {
 }
 
 // meshSnapshot returns what the data plane needs to know about the live nodes and the doubted gateways.
-func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
-	m := &dataplane.Mesh{RoundTrip: map[string]time.Duration{}, Links: map[string]string{}, Trials: x.trials()}
+func (x *Exchange) meshSnapshot(now time.Time) *dataplane.Mesh {
+	m := &dataplane.Mesh{RoundTrip: map[string]time.Duration{}, Links: map[string]string{}, Trials: x.Trials()}
 	m.Doubted = map[string]time.Time{}
-	own := x.failoverPeer(x.self())
-	m.Words = x.health.VerdictChanges() // read before the reports, so that no change is missed
-	all := x.members.All()
+	own := x.failoverPeer(x.Self())
+	m.Words = x.Health.VerdictChanges() // read before the reports, so that no change is missed
+	all := x.Members.All()
 	peers := make([]failover.Peer, 0, len(all))
 	var unreached []string
 	for _, info := range all {
@@ -210,11 +216,11 @@ func (x *healthExchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 	}
 	m.LostRegions = lostRegions(all)
 	if len(m.Doubted) > 0 {
-		m.ViewWithDoubted = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners).WithUnreached(unreached)
+		m.ViewWithDoubted = failover.NewView(own, peers).WithHeartbeats(&x.Health.Partners).WithUnreached(unreached)
 		peers = slices.DeleteFunc(peers, func(p failover.Peer) bool { return !m.Doubted[p.ID].IsZero() })
 	}
 	x.living = len(peers) + 1
-	m.View = failover.NewView(own, peers).WithHeartbeats(&x.health.Partners).WithUnreached(unreached)
+	m.View = failover.NewView(own, peers).WithHeartbeats(&x.Health.Partners).WithUnreached(unreached)
 	return m
 }
 
@@ -236,8 +242,8 @@ func lostRegions(all []members.Info) map[string]bool {
 
 // failoverPeer combines a node with its health report. The ID is its name, which is unique
 // among live nodes and appears in messages.
-func (x *healthExchange) failoverPeer(report roster.Report) failover.Peer {
-	health := x.health.Of(report.ID)
+func (x *Exchange) failoverPeer(report roster.Report) failover.Peer {
+	health := x.Health.Of(report.ID)
 	return failover.Peer{
 		ID:          report.Name,
 		Region:      report.Region,

@@ -1,4 +1,4 @@
-package node
+package members
 
 import (
 	"context"
@@ -7,23 +7,24 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/node/members"
 )
 
-// gossipPort implements reach.Network.
-type gossipPort struct {
-	self    *localNode
-	mesh    *meshRef
-	members *members.List
+// GossipPort implements reach.Network.
+type GossipPort struct {
+	Mesh    Transport
+	List    *List
+	Network gossip.Network // if nil, gossip.Sockets
 }
 
-func (g gossipPort) MissesAnswers() bool { return g.mesh.MissesAnswers() }
+// MissesAnswers implements reach.Network.
+func (g GossipPort) MissesAnswers() bool { return g.Mesh.MissesAnswers() }
 
-func (g gossipPort) Unheard(now time.Time) (names []string) {
-	if !g.mesh.HearsNobody(now) {
+// Unheard returns the other live members if this node hears none of them.
+func (g GossipPort) Unheard(now time.Time) (names []string) {
+	if !g.Mesh.HearsNobody(now) {
 		return nil
 	}
-	for _, info := range g.members.All() {
+	for _, info := range g.List.All() {
 		if info.Alive() && !info.Member.Self {
 			names = append(names, info.Member.Name)
 		}
@@ -31,9 +32,10 @@ func (g gossipPort) Unheard(now time.Time) (names []string) {
 	return names
 }
 
-func (g gossipPort) Ping(ctx context.Context) map[string]bool {
+// Ping probes all members, and reports by name which have answered.
+func (g GossipPort) Ping(ctx context.Context) map[string]bool {
 	answered := map[string]bool{}
-	for _, result := range g.mesh.ProbeAll(ctx) {
+	for _, result := range g.Mesh.ProbeAll(ctx) {
 		answered[result.Name] = result.Reached
 	}
 	return answered
@@ -41,8 +43,8 @@ func (g gossipPort) Ping(ctx context.Context) map[string]bool {
 
 // RefusesConnection connects to a gossip address. If the network reports that the address is unreachable, it waits
 // until ctx ends, as it does when the network drops the packets.
-func (g gossipPort) RefusesConnection(ctx context.Context, addr string) bool {
-	network := g.self.env.Gossip
+func (g GossipPort) RefusesConnection(ctx context.Context, addr string) bool {
+	network := g.Network
 	if network == nil {
 		network = gossip.Sockets{}
 	}

@@ -1,8 +1,7 @@
-package node
+package members
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -11,29 +10,35 @@ import (
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/limits/books"
-	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/local"
 	"github.com/meshgw/meshgw/node/members/reach"
 	"github.com/meshgw/meshgw/node/members/roster"
 )
 
-// limitMesh implements limits.Mesh.
-type limitMesh struct {
-	gossipPort
+// LimitMesh implements limits.Mesh.
+type LimitMesh struct {
+	self    *local.Node
+	mesh    Transport
+	members *List
+	reach   *reach.Monitor
+	absent  *AbsentPeers
+}
 
-	reach  *reach.Monitor
-	absent *members.AbsentPeers
+// NewLimitMesh returns the mesh as the limiter sees it. It does not use the mesh yet.
+func NewLimitMesh(self *local.Node, mesh Transport, list *List, monitor *reach.Monitor) LimitMesh {
+	return LimitMesh{self: self, mesh: mesh, members: list, reach: monitor, absent: NewAbsentPeers(self.Config.Gossip)}
 }
 
 // Members returns the nodes that can be homes of keys, and those that could.
-func (g limitMesh) Members() []limits.Member { return g.absent.AddTo(g.members.Snapshot().ForLimits()) }
+func (g LimitMesh) Members() []limits.Member { return g.absent.AddTo(g.members.Snapshot().ForLimits()) }
 
 // reportsTimeout is how long a starting node waits for the first reports of the live nodes. It is short, because a
 // node that has just failed never reports.
 const reportsTimeout = 2 * time.Second
 
-// introduceTo waits until the limiter of a starting node knows the other nodes. Until then the limiter takes itself
+// IntroduceTo waits until the limiter of a starting node knows the other nodes. Until then the limiter takes itself
 // for the home of their keys, and would give out again what they have counted.
-func (g limitMesh) introduceTo(ctx context.Context, limiter *limits.Limiter) {
+func (g LimitMesh) IntroduceTo(ctx context.Context, limiter *limits.Limiter) {
 	g.absent.Find(ctx, slices.DeleteFunc(g.mesh.Peers(), g.isAccountedFor), g.reach.Answers)
 	g.awaitKnown(ctx, limiter, reportsTimeout, func() []string { return append(g.absent.IDs(), g.liveIDs()...) })
 	for _, info := range g.members.All() {
@@ -44,11 +49,11 @@ func (g limitMesh) introduceTo(ctx context.Context, limiter *limits.Limiter) {
 			g.absent.Add(gossip.Peer{Name: m.Name, Addr: m.Addr, Region: m.Region, Seen: time.Now()})
 		}
 	}
-	g.awaitKnown(ctx, limiter, members.AbsentProbeTimeout, g.absent.IDs)
+	g.awaitKnown(ctx, limiter, AbsentProbeTimeout, g.absent.IDs)
 }
 
 // awaitKnown waits until the limiter knows the nodes with the given ids, or until the timeout.
-func (g limitMesh) awaitKnown(
+func (g LimitMesh) awaitKnown(
 	ctx context.Context,
 	limiter *limits.Limiter,
 	timeout time.Duration,
@@ -63,15 +68,15 @@ func (g limitMesh) awaitKnown(
 }
 
 // isAccountedFor reports whether a peer of the previous run is a member, or has told the mesh that it stops.
-func (g limitMesh) isAccountedFor(p gossip.Peer) bool {
+func (g LimitMesh) isAccountedFor(p gossip.Peer) bool {
 	if report := g.members.Roster.Find(p.Name); report != nil && report.Phase == roster.Draining {
 		return true
 	}
-	return slices.ContainsFunc(g.members.All(), func(info members.Info) bool { return info.Member.Name == p.Name })
+	return slices.ContainsFunc(g.members.All(), func(info Info) bool { return info.Member.Name == p.Name })
 }
 
 // liveIDs returns the ids of the other live nodes. The id is empty if the node's first report has not arrived.
-func (g limitMesh) liveIDs() (ids []string) {
+func (g LimitMesh) liveIDs() (ids []string) {
 	for _, info := range g.members.All() {
 		if info.Member.Node && !info.Member.Self && info.Alive() {
 			ids = append(ids, info.Report.ID)
@@ -80,42 +85,37 @@ func (g limitMesh) liveIDs() (ids []string) {
 	return ids
 }
 
-func (g limitMesh) Send(member string, data []byte) {
-	g.mesh.SendDatagram(member, limitsState, data)
+// Send sends a datagram to the limiter of another node.
+func (g LimitMesh) Send(member string, data []byte) {
+	g.mesh.SendDatagram(member, limits.StateName, data)
 }
 
 // Region returns the region of this node.
-func (g limitMesh) Region() string { return g.self.Config.Node.Region }
+func (g LimitMesh) Region() string { return g.self.Config.Node.Region }
 
 // SendToService sends a datagram to one of the limiter's further services at another node.
-func (g limitMesh) SendToService(member, service string, data []byte) {
+func (g LimitMesh) SendToService(member, service string, data []byte) {
 	g.mesh.SendDatagram(member, service, data)
 }
 
-// datagramServices returns the receivers of all datagrams, by service.
-func (n *Node) datagramServices() map[string]func([]byte) {
-	services := n.states.Datagrams()
-	maps.Copy(services, n.limiter.Services())
-	return services
-}
-
-func (g limitMesh) Push() { g.mesh.Push(limitsState) }
+// Push sends the changes of the limiter's state to other nodes at once.
+func (g LimitMesh) Push() { g.mesh.Push(limits.StateName) }
 
 // MayCreateSecret is true at once for a node that knows no other. In a mesh, the node with
 // the lowest name creates the secret, once it has synced. If no node answers, each may after
 // a while.
-func (g limitMesh) MayCreateSecret(waited time.Duration) bool {
-	if (!g.hasPeers() && g.self.isAlone()) || waited >= limits.CreateSecretAfter {
+func (g LimitMesh) MayCreateSecret(waited time.Duration) bool {
+	if (!g.HasPeers() && IsAlone(g.self)) || waited >= limits.CreateSecretAfter {
 		return true
 	}
-	return isClosed(g.mesh.Synced(limitsState)) && g.members.HasLowestName()
+	return loop.IsClosed(g.mesh.Synced(limits.StateName)) && g.members.HasLowestName()
 }
 
-// hasPeers reports whether another node is alive. After "serf join", that is so before the node has saved any peer.
-func (g limitMesh) hasPeers() bool { return len(g.liveIDs()) > 0 }
+// HasPeers reports whether another node is alive. After "serf join", that is so before the node has saved any peer.
+func (g LimitMesh) HasPeers() bool { return len(g.liveIDs()) > 0 }
 
 // Peers implements books.Mesh.
-func (g limitMesh) Peers() (peers []books.Peer) {
+func (g LimitMesh) Peers() (peers []books.Peer) {
 	for _, info := range g.members.All() {
 		m := info.Member
 		isMember := info.Alive() || m.Status == api.MemberFailed
@@ -134,6 +134,6 @@ func (g limitMesh) Peers() (peers []books.Peer) {
 }
 
 // Call implements books.Mesh.
-func (g limitMesh) Call(ctx context.Context, node, service string, request []byte) ([]byte, error) {
+func (g LimitMesh) Call(ctx context.Context, node, service string, request []byte) ([]byte, error) {
 	return g.mesh.Call(ctx, node, service, request)
 }

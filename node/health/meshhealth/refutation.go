@@ -1,4 +1,4 @@
-package node
+package meshhealth
 
 import (
 	"time"
@@ -21,7 +21,7 @@ func mayRefuteFailure(now time.Time, info members.Info, ownRegion string) bool {
 }
 
 // hasRefutationTimeEnded reports whether the last snapshot has a doubted gateway that no longer counts.
-func (x *healthExchange) hasRefutationTimeEnded(now time.Time) bool {
+func (x *Exchange) hasRefutationTimeEnded(now time.Time) bool {
 	for _, failedAt := range x.known.Doubted {
 		if now.Sub(failedAt) >= refutationTime {
 			return true

@@ -1,4 +1,4 @@
-package node
+package meshhealth
 
 import (
 	"fmt"
@@ -15,7 +15,7 @@ import (
 )
 
 // crowd returns the exchange of the first of many nodes, each of which reports its load for all upstreams, and a peer.
-func crowd(tb testing.TB, nodes, upstreams int) (*healthExchange, *health.State) {
+func crowd(tb testing.TB, nodes, upstreams int) (*Exchange, *health.State) {
 	tb.Helper()
 	reports, state := roster.New("self", 1), health.New("self", 1, "r0")
 	var list memberList
@@ -37,9 +37,9 @@ func crowd(tb testing.TB, nodes, upstreams int) (*healthExchange, *health.State)
 	self, _ := reports.ByName("n00000")
 	all := members.New(members.Config{Mesh: list})
 	all.Roster = reports
-	return &healthExchange{
-		health: state, members: all,
-		self: func() roster.Report { return self }, trials: func() map[string]string { return nil },
+	return &Exchange{
+		Health: state, Members: all,
+		Self: func() roster.Report { return self }, Trials: func() map[string]string { return nil },
 	}, peer
 }
 
@@ -64,18 +64,18 @@ func TestTheViewOfTheMeshIsMadeOnlyAfterAChange(t *testing.T) {
 		t.Errorf("%v allocations while nothing changes, want none", allocations)
 	}
 	peer.SetVerdicts([]failover.Verdict{{Upstream: "service-1", URL: "http://a", Open: true}})
-	merge(t, x.health, peer)
+	merge(t, x.Health, peer)
 	if words := x.known.Words; !x.updateMesh(now) || x.known.Words == words {
 		t.Error("no new view after a peer's breaker has opened")
 	}
 	peer.SetLoads([]failover.Load{{Upstream: "service-1", Demand: 9000}})
-	merge(t, x.health, peer)
+	merge(t, x.Health, peer)
 	if !x.updateMesh(now) {
 		t.Error("no new view after a peer's load has changed")
 	}
-	node := x.self()
+	node := x.Self()
 	node.Phase = roster.Draining
-	x.members.Roster.SetSelf(node)
+	x.Members.Roster.SetSelf(node)
 	if !x.updateMesh(now) {
 		t.Error("no new view after a node has changed its phase")
 	}

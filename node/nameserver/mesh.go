@@ -1,4 +1,4 @@
-package node
+package nameserver
 
 import (
 	"context"
@@ -17,21 +17,19 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/loop"
-	"github.com/meshgw/meshgw/node/availability"
 	"github.com/meshgw/meshgw/node/doctor"
+	"github.com/meshgw/meshgw/node/local"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/members/calls"
 	"github.com/meshgw/meshgw/node/members/reach"
 	"github.com/meshgw/meshgw/node/members/roster"
-	"github.com/meshgw/meshgw/node/nameserver"
 	"github.com/meshgw/meshgw/node/nameserver/dnszone"
 )
 
-// challengeService is called by other nodes. It receives the TXT values of their ACME orders.
-const challengeService = "dns-challenges"
+// ChallengeService is called by other nodes. It receives the TXT values of their ACME orders.
+const ChallengeService = "dns-challenges"
 
 const (
 	// zoneInterval is how often a name server looks for changes of the members.
@@ -48,70 +46,61 @@ const (
 	maxShownAddresses = 16
 )
 
-// meshDNS connects the DNS zone with the members of the mesh.
-type meshDNS struct {
-	self       *localNode
-	mesh       *meshRef
+// MeshDNS connects the DNS zone with the members of the mesh.
+type MeshDNS struct {
+	self       *local.Node
+	mesh       members.Transport
 	members    *members.List
 	reach      *reach.Monitor
 	phase      func() roster.Phase
 	hadPeers   bool // the node was part of a mesh before this start
-	challenges nameserver.Challenges
-	publisher  *nameserver.Publisher
-	server     *nameserver.Server // nil unless this node is a name server
+	challenges Challenges
+	Publisher  *Publisher
+	server     *Server // nil unless this node is a name server
 }
 
-func newMeshDNS(
-	self *localNode,
-	mesh *meshRef,
+// NewMeshDNS returns a MeshDNS. phase returns the phase of this node.
+func NewMeshDNS(
+	self *local.Node,
+	mesh members.Transport,
 	list *members.List,
 	monitor *reach.Monitor,
-	report *availability.Report,
-) *meshDNS {
-	d := &meshDNS{
+	phase func() roster.Phase,
+) *MeshDNS {
+	d := &MeshDNS{
 		self:     self,
 		mesh:     mesh,
 		members:  list,
 		reach:    monitor,
-		phase:    report.Phase,
+		phase:    phase,
 		hadPeers: len(members.SavedPeers(self.Dir)) > 0,
 	}
-	d.publisher = nameserver.NewPublisher(self.Identity.ID, self.Identity.Incarnation, d.callNameServers)
+	d.Publisher = NewPublisher(self.Identity.ID, self.Identity.Incarnation, d.callNameServers)
 	return d
 }
 
-// listen opens the port if this node is a name server, and returns its address. passed is nil if the network is not
-// a real one.
-func (d *meshDNS) listen(passed *machine.Listeners, registry prometheus.Registerer) (bound string, err error) {
+// OpenSockets opens a port for both UDP and TCP.
+type OpenSockets func(addr string) (net.PacketConn, net.Listener, error)
+
+// Listen opens the port if this node is a name server, and returns its address.
+func (d *MeshDNS) Listen(open OpenSockets, registry prometheus.Registerer) (bound string, err error) {
 	cfg := &d.self.Config
 	if cfg.Listen.DNS == "" {
 		return "", nil
 	}
-	packets, streams, err := d.openSockets(passed, cfg.Listen.DNS)
+	packets, streams, err := open(cfg.Listen.DNS)
 	if err != nil {
 		return "", fmt.Errorf("listen for dns: %w%s", err, dnsListenHint(cfg.Listen.DNS, err))
 	}
-	d.server = nameserver.New(nameserver.Config{
+	d.server = New(Config{
 		Packets:    packets,
 		Streams:    streams,
 		RateLimit:  cfg.DNS.RateLimit,
 		CPUs:       machine.CPUQuota(os.DirFS("/")),
 		Challenges: &d.challenges,
-		Metrics:    nameserver.NewMetrics(registry),
+		Metrics:    NewMetrics(registry),
 	})
 	return streams.Addr().String(), nil
-}
-
-// openSockets lets systemd keep the sockets during a restart. Resolvers avoid a name server for up to a minute after
-// they have found its port closed, and by then the next name server may be restarting.
-func (d *meshDNS) openSockets(passed *machine.Listeners, addr string) (net.PacketConn, net.Listener, error) {
-	switch {
-	case d.self.env.Gossip != nil:
-		return d.self.env.Gossip.Listen(addr)
-	case passed != nil:
-		return passed.ListenWithUDP("zone.dns", addr, gossip.Sockets{}.Listen)
-	}
-	return gossip.Sockets{}.Listen(addr)
 }
 
 // dnsListenHint explains the usual reason why a name server cannot listen on all addresses.
@@ -123,26 +112,27 @@ func dnsListenHint(addr string, err error) string {
 	return "; a local resolver such as systemd-resolved may have this port on loopback, so give --dns a specific address of this machine, such as 203.0.113.10:" + port
 }
 
-func (d *meshDNS) close() {
+// Close closes the port, if Listen has opened it.
+func (d *MeshDNS) Close() {
 	if d.server != nil {
 		d.server.Close()
 	}
 }
 
-// loops returns the background work that the settings ask for.
-func (d *meshDNS) loops() (all []func(context.Context)) {
+// Loops returns the background work that the settings ask for.
+func (d *MeshDNS) Loops() (all []func(context.Context)) {
 	if d.server != nil {
 		all = append(all, d.serve)
 	}
 	if d.self.Config.ACME.DNS == "mesh" {
-		all = append(all, d.publisher.Run)
+		all = append(all, d.Publisher.Run)
 	}
 	return all
 }
 
 // serve answers queries until ctx ends. It first waits briefly for the mesh, so that the queries that have arrived
 // during a restart get addresses instead of SERVFAIL.
-func (d *meshDNS) serve(ctx context.Context) {
+func (d *MeshDNS) serve(ctx context.Context) {
 	deadline := time.Now().Add(maxMeshWait)
 	for d.isIncomplete() && time.Now().Before(deadline) {
 		if !loop.Pause(ctx, zoneInterval) {
@@ -159,7 +149,7 @@ func (d *meshDNS) serve(ctx context.Context) {
 }
 
 // followMembers gives the server new answers whenever the members have changed.
-func (d *meshDNS) followMembers(ctx context.Context) {
+func (d *MeshDNS) followMembers(ctx context.Context) {
 	var last *members.Snapshot
 	var lastDoubts zoneDoubts
 	var isOutnumbered bool
@@ -191,10 +181,10 @@ func (d *meshDNS) followMembers(ctx context.Context) {
 type zoneDoubts struct{ incomplete, challenges bool }
 
 // hasPeers reports whether this node was started as a part of a mesh.
-func (d *meshDNS) hasPeers() bool { return d.hadPeers || len(d.self.Config.Gossip.Join) > 0 }
+func (d *MeshDNS) hasPeers() bool { return d.hadPeers || len(d.self.Config.Gossip.Join) > 0 }
 
 // reachesAtMostHalf reports whether this node may be cut off from a part of the mesh that is as large as its own.
-func (d *meshDNS) reachesAtMostHalf(all []members.Info) bool {
+func (d *MeshDNS) reachesAtMostHalf(all []members.Info) bool {
 	alive := 0
 	lost := len(d.members.UnheardPeers())
 	for _, info := range all {
@@ -210,7 +200,7 @@ func (d *meshDNS) reachesAtMostHalf(all []members.Info) bool {
 }
 
 // reachesNoPeer reports whether this node has been cut off so recently that gossip still lists other nodes as alive.
-func (d *meshDNS) reachesNoPeer(now time.Time, all []members.Info) bool {
+func (d *MeshDNS) reachesNoPeer(now time.Time, all []members.Info) bool {
 	states := d.reach.States(now)
 	isPeer := func(info members.Info) bool { return info.Alive() && info.Member.Node && !info.Member.Self }
 	isReached := func(info members.Info) bool { return isPeer(info) && states[info.Member.Name] < reach.Silent }
@@ -218,13 +208,13 @@ func (d *meshDNS) reachesNoPeer(now time.Time, all []members.Info) bool {
 }
 
 // isIncomplete reports whether the mesh may have nodes that this node has not heard of since it started.
-func (d *meshDNS) isIncomplete() bool {
-	return !isClosed(d.mesh.Synced(nodesState)) && (d.hadPeers || d.phase() == roster.Starting)
+func (d *MeshDNS) isIncomplete() bool {
+	return !loop.IsClosed(d.mesh.Synced(members.StateName)) && (d.hadPeers || d.phase() == roster.Starting)
 }
 
 // zone computes the answers. It starts from the reports, because a node that has just joined receives the reports of
 // failed nodes, although Serf does not list those nodes.
-func (d *meshDNS) zone(all []members.Info, doubts zoneDoubts) *dnszone.Zone {
+func (d *MeshDNS) zone(all []members.Info, doubts zoneDoubts) *dnszone.Zone {
 	cfg := &d.self.Config
 	statuses := make(map[string]string, len(all))
 	for _, info := range all {
@@ -286,8 +276,8 @@ func dnsState(status string, phase roster.Phase) dnszone.State {
 	return dnszone.Failed
 }
 
-// formatAddresses returns the value of roster.Report.PublicAddresses.
-func formatAddresses(addresses []netip.Addr) string {
+// FormatAddresses returns the value of roster.Report.PublicAddresses.
+func FormatAddresses(addresses []netip.Addr) string {
 	texts := make([]string, len(addresses))
 	for i, a := range addresses {
 		texts[i] = a.String()
@@ -295,7 +285,7 @@ func formatAddresses(addresses []netip.Addr) string {
 	return strings.Join(texts, ",")
 }
 
-// parseAddresses reverses formatAddresses. It skips anything that is not an address.
+// parseAddresses reverses FormatAddresses. It skips anything that is not an address.
 func parseAddresses(list string) (addresses []netip.Addr) {
 	for text := range strings.SplitSeq(list, ",") {
 		if a, err := netip.ParseAddr(text); err == nil {
@@ -306,7 +296,7 @@ func parseAddresses(list string) (addresses []netip.Addr) {
 }
 
 // callNameServers sends challenges to the live name servers of this node's zone.
-func (d *meshDNS) callNameServers(ctx context.Context, message []byte) []calls.Result {
+func (d *MeshDNS) callNameServers(ctx context.Context, message []byte) []calls.Result {
 	var names []string
 	for _, info := range d.members.All() {
 		if info.Alive() && info.Report.Listen.DNS != "" && info.Report.DNSZone == d.self.Config.DNS.Zone {
@@ -314,19 +304,20 @@ func (d *meshDNS) callNameServers(ctx context.Context, message []byte) []calls.R
 		}
 	}
 	return calls.All(ctx, names, d.self.Now, func(ctx context.Context, node string) ([]byte, error) {
-		return d.mesh.Call(ctx, node, challengeService, message)
+		return d.mesh.Call(ctx, node, ChallengeService, message)
 	})
 }
 
-func (d *meshDNS) serveChallenges(message []byte) ([]byte, error) {
+// ServeChallenges answers a call of ChallengeService.
+func (d *MeshDNS) ServeChallenges(message []byte) ([]byte, error) {
 	if d.self.Config.Listen.DNS == "" {
 		return nil, errors.New("this node is not a name server")
 	}
 	return nil, d.challenges.Receive(message, time.Now())
 }
 
-// status returns the answers that this node gives, or would give as a name server. It is nil without a zone.
-func (d *meshDNS) status() *api.DNS {
+// Status returns the answers that this node gives, or would give as a name server. It is nil without a zone.
+func (d *MeshDNS) Status() *api.DNS {
 	cfg := &d.self.Config.DNS
 	if cfg.Zone == "" {
 		return nil
@@ -350,8 +341,8 @@ func (d *meshDNS) status() *api.DNS {
 	return s
 }
 
-// facts returns this node's DNS settings for the doctor, or nil if it has none.
-func (d *meshDNS) facts(listen api.Listen) *doctor.DNS {
+// Facts returns this node's DNS settings for the doctor, or nil if it has none.
+func (d *MeshDNS) Facts(listen api.Listen) *doctor.DNS {
 	cfg := &d.self.Config
 	if cfg.DNS.Zone == "" && len(cfg.DNS.PublicAddresses) == 0 {
 		return nil

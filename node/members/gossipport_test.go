@@ -1,4 +1,4 @@
-package node
+package members
 
 import (
 	"context"
@@ -34,7 +34,7 @@ func TestAProbeTakesAMissingRouteForAPartition(t *testing.T) {
 		syscall.EMFILE:       false,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			port := gossipPort{self: &localNode{env: Environment{Gossip: failingNetwork{errno: errno}}}}
+			port := GossipPort{Network: failingNetwork{errno: errno}}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			refused := port.RefusesConnection(ctx, "192.0.2.1:7946")
