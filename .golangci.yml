@@ -225,10 +225,10 @@ linters:
             - {pkg: github.com/valyala/fasthttp, desc: only gossip and the data plane use these libraries}
         node-parts-gossip:
           list-mode: lax
-          files: ["${config-path}/node/*/**", "!${config-path}/node/{enroll,members,routes/meshroutes,startup}/*.go", "!$test"]
+          files: ["${config-path}/node/*/**", "!${config-path}/node/{enroll,members,routes/meshroutes,startup,status}/*.go", "!$test"]
           allow: [github.com/meshgw/meshgw/gossip/keyring]
           deny:
-            - {pkg: github.com/meshgw/meshgw/gossip, desc: "among the parts of a node, only enroll, members, meshroutes and startup use the mesh"}
+            - {pkg: github.com/meshgw/meshgw/gossip, desc: "among the parts of a node, only enroll, members, meshroutes, startup and status use the mesh"}
         node-parts-dataplane:
           files: ["${config-path}/node/*/**", "!${config-path}/node/{availability,health/meshhealth,listeners}/*.go", "!$test"]
           deny:

@@ -78,7 +78,7 @@ func (n *Node) requestLister() traffic.RequestLister {
 		Node:    n.self.Config.Node,
 		Started: n.self.Started,
 		Now:     n.self.Now,
-		Ring:    n.observability.requests,
+		Ring:    n.observability.Requests,
 		CallAll: n.calls.CallAll,
 	}
 }

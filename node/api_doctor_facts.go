@@ -38,7 +38,7 @@ const (
 // region probe all others: a thousand nodes would send a million packets, and lists as long.
 func (n *Node) reportedFacts() (f doctor.Facts) {
 	// The traffic is read before the facts, because their clock must be read last.
-	traffic := trafficHistory(n.observability.traffic)
+	traffic := trafficHistory(n.observability.Traffic)
 	table := n.routes.Table()
 	for i := range traffic {
 		rule := table.CompiledRoute(traffic[i].Route)
@@ -58,8 +58,8 @@ func (n *Node) reportedFacts() (f doctor.Facts) {
 
 func (n *Node) routeTrends() routetrends.Reporter {
 	return routetrends.Reporter{
-		Traffic:     n.observability.traffic,
-		Requests:    n.observability.requests,
+		Traffic:     n.observability.Traffic,
+		Requests:    n.observability.Requests,
 		Table:       n.routes.Table(),
 		Store:       n.routes.Store().Store,
 		ServedSince: n.routes.ServedSince,

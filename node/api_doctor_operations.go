@@ -9,6 +9,7 @@ import (
 
 	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/machine"
+	"github.com/meshgw/meshgw/node/members"
 )
 
 const (
@@ -40,7 +41,7 @@ func (n *Node) unfinished() doctor.Unfinished {
 	u.DrainedSince, u.DrainedBy = n.rotation.Drained()
 	u.DrainKept = n.rotation.IsKept()
 	u.ManyKeys = n.keys.ManySince()
-	u.InitialKeyring = n.initialKeyringProblem()
+	u.InitialKeyring = members.InitialKeyringProblem(&n.self.Node, n.mesh.Mesh)
 	u.OtherMeshes = n.record.Refusals()
 	if !n.startup.IsOutdated() { // an outdated node is reported as not ready
 		u.KeyRetired = n.retiredKeys.PrimaryRetiredAt().UTC()

@@ -115,5 +115,5 @@ func (n *Node) tenantIn(query string) *routetable.CompiledTenant {
 	if !namesTenant {
 		return nil
 	}
-	return n.findTenant(name)
+	return n.tenants.FindInService(n.routes.Table(), name)
 }

@@ -18,7 +18,7 @@ import (
 
 // ResetLimit gives one client its whole quota of a rate or a cost again, on all nodes. Errors are *api.Problem.
 func (n *Node) ResetLimit(ctx context.Context, r api.LimitResetRequest, by string) (api.LimitReset, error) {
-	tenant := n.findTenant(r.Subject["tenant"])
+	tenant := n.tenants.FindInService(n.routes.Table(), r.Subject["tenant"])
 	if name := r.Subject["tenant"]; name != "" && tenant == nil {
 		return api.LimitReset{}, api.NewProblem(http.StatusNotFound, "there is no tenant %q", name)
 	}

@@ -32,7 +32,7 @@ type adminRoutes struct {
 func (p *adminPort) serve(ctx context.Context, n *Node) error {
 	p.mu.Lock()
 	routes := adminRoutes{n.trialRoutes(), confirmer{n}}
-	server := admin.New(n, routes, p.tokens, n.self.Config.Insecure, n.observability.registry, n.self.Log)
+	server := admin.New(n, routes, p.tokens, n.self.Config.Insecure, n.observability.Registry, n.self.Log)
 	server = server.WithLocal(p.local)
 	p.server = server
 	p.mu.Unlock()

@@ -91,7 +91,7 @@ func (n *Node) TenantUsageIn(name, month string) (api.TenantUsage, error) {
 	if err != nil {
 		return api.TenantUsage{}, err
 	}
-	tenant := n.findTenant(name)
+	tenant := n.tenants.FindInService(n.routes.Table(), name)
 	if tenant == nil {
 		return api.TenantUsage{}, unknownTenant(name)
 	}

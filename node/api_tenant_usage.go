@@ -45,7 +45,7 @@ func (n *Node) serveTenantUsage(name []byte) ([]byte, error) {
 
 // knownTenantUsage returns a tenant's usage without asking other nodes.
 func (n *Node) knownTenantUsage(name string) (limits.TenantUsage, error) {
-	tenant := n.findTenant(name)
+	tenant := n.tenants.FindInService(n.routes.Table(), name)
 	if tenant == nil {
 		return limits.TenantUsage{}, unknownTenant(name)
 	}

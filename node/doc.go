@@ -4,11 +4,10 @@
 // Read node.go first. The prefix of a file says what it holds:
 //
 //   - node_: the assembly. node_open.go creates the parts, node_config.go passes the settings to gossip and the
-//     data plane, node_events.go passes events between the parts, and node_serve.go runs and stops them.
+//     other parts, node_startup.go connects the record of the mesh with startup, node_events.go passes events between
+//     the parts, and node_serve.go runs and stops them.
 //   - api_: the calls of the admin API, with one subject in each file.
-//   - mesh_: the adapters that connect limits, trials, endpoint health, ACME, DNS and enrollment to gossip.
 //   - local_: the settings, log, clock and machine of this process.
-//   - observability_: metrics, recent requests and traces.
 //
 // The replicated states are listed in states.go, and their empty replicas in states_empty.go. The optional features
 // are in features.go.

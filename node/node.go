@@ -36,6 +36,7 @@ import (
 	"github.com/meshgw/meshgw/node/secrets"
 	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/node/startup"
+	"github.com/meshgw/meshgw/node/status"
 	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/routetable"
@@ -90,7 +91,7 @@ type Node struct {
 	startup       *startup.Startup
 	establishment *startup.IDWatcher
 	availability  *availability.Manager
-	observability *observability
+	observability *status.Observability
 
 	health      *health.State
 	tallies     *members.Tallies
@@ -153,7 +154,7 @@ func (n *Node) Run(ctx context.Context) error {
 		func(ctx context.Context) { n.keys.SaveUsage(ctx, n.self.Now) },
 		func(ctx context.Context) { n.findings.run(ctx, n.self.Dir, n.diagnoseSelf) },
 		n.endpointTraffic.Run,
-		n.watchInitialKeyring,
+		func(ctx context.Context) { members.WatchInitialKeyring(ctx, &n.self.Node, n.mesh.Mesh) },
 		n.watchCertificates,
 	}
 	loops = append(loops, n.features.loops()...)
@@ -176,13 +177,13 @@ func (n *Node) createAPIParts() {
 		Failed:  n.FailedMembers().InGossip,
 		Missing: n.members.MissingPeers,
 	}
-	n.trafficReports = n.observability.reports
+	n.trafficReports = n.observability.Reports
 	n.endpointTraffic = traffic.NewEndpointReports(traffic.EndpointConfig{
 		Endpoints: n.plane.EachEndpoint,
 		Members:   func() int { return len(n.mesh.Members()) },
 		CallAll:   n.calls.CallAll,
 	})
-	n.observability.registry.MustRegister(collector{n})
+	n.observability.Registry.MustRegister(n.newCollector())
 }
 
 // services returns what other nodes can call at this one. See gossip.Config.Services.
@@ -206,14 +207,14 @@ func (n *Node) services() map[string]gossip.Service {
 		tenantUsageService:     n.serveTenantUsage,
 		tenants.ConfirmService: func(q []byte) ([]byte, error) { return n.tenants.ServeConfirm(q) },
 		secrets.ConfirmService: func(q []byte) ([]byte, error) { return n.secrets.ServeConfirm(q) },
-		confirmBanService:      func(q []byte) ([]byte, error) { return n.bans.ServeConfirm(q) },
-		confirmRoutesService:   n.serveConfirmRoutes,
+		bans.ConfirmService:    func(q []byte) ([]byte, error) { return n.bans.ServeConfirm(q) },
+		routes.ConfirmService:  func(q []byte) ([]byte, error) { return n.routes.ServeConfirm(q) },
 
 		members.RemoveKeyService:    func(q []byte) ([]byte, error) { return n.keys.ServeRemove(q) },
 		nameserver.ChallengeService: func(q []byte) ([]byte, error) { return n.dns.ServeChallenges(q) },
 
-		traffic.Service:         func(q []byte) ([]byte, error) { return n.observability.reports.Serve(q) },
-		traffic.HistoryService:  func(q []byte) ([]byte, error) { return n.observability.reports.ServeHistory(q) },
+		traffic.Service:         func(q []byte) ([]byte, error) { return n.observability.Reports.Serve(q) },
+		traffic.HistoryService:  func(q []byte) ([]byte, error) { return n.observability.Reports.ServeHistory(q) },
 		traffic.EndpointService: func(q []byte) ([]byte, error) { return n.endpointTraffic.Serve(q) },
 	}
 }

@@ -7,10 +7,14 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/telemetry"
+	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/members/calls"
+	"github.com/meshgw/meshgw/node/status"
+	"github.com/meshgw/meshgw/node/tenants"
 )
 
 func (n *Node) gossipConfig(
@@ -72,8 +76,8 @@ func (n *Node) planeConfig() dataplane.Config {
 		linkRevoked = n.enrollment.IsRevokedLink
 	}
 	var traced func(*telemetry.Record)
-	if n.observability.spans != nil {
-		traced = n.observability.spans.Add
+	if n.observability.Spans != nil {
+		traced = n.observability.Spans.Add
 	}
 	var challenge func(host, token string) string
 	if c := n.automatic.Automatic; c != nil {
@@ -104,8 +108,8 @@ func (n *Node) planeConfig() dataplane.Config {
 		EndpointSets:     n.sets,
 		Secrets:          n.secrets.Find,
 		DrainFinish:      live.Drain.FinishIn,
-		Traffic:          n.observability.traffic,
-		Requests:         n.observability.requests,
+		Traffic:          n.observability.Traffic,
+		Requests:         n.observability.Requests,
 		Limiter:          n.limiter,
 		Secret:           n.limiter.Secret,
 		Credentials:      n.credentials,
@@ -127,4 +131,40 @@ func (n *Node) datagramServices() map[string]func([]byte) {
 	services := n.states.Datagrams()
 	maps.Copy(services, n.limiter.Services())
 	return services
+}
+
+// newCollector returns the collector of the node's metrics. All parts must exist.
+func (n *Node) newCollector() *status.Collector {
+	return &status.Collector{
+		Self:        &n.self.Node,
+		Logs:        n.self.logs,
+		Mesh:        n.mesh.Mesh,
+		Members:     n.members,
+		Routes:      n.routes,
+		Drift:       &n.drift,
+		Trials:      n.trials,
+		Limiter:     n.limiter,
+		Bans:        n.bans,
+		Startup:     n.startup,
+		Report:      n.report,
+		Rotation:    n.rotation,
+		RegionLinks: n.regionLinks,
+		LastBackup:  n.lastBackup,
+		ACME:        n.automatic,
+		Spans:       n.observability.Spans,
+		Certificates: func(maxACME int) []doctor.Certificate {
+			return append(n.certificateFacts(), n.automaticCertificates(maxACME)...)
+		},
+	}
+}
+
+// newTenants returns the stored tenants. They use the other parts of n only after it has been opened.
+func newTenants(n *Node) *tenants.Store {
+	return tenants.New(tenants.Config{
+		Now:         n.self.Now,
+		Log:         n.self.Log,
+		Tables:      n.tablesInService,
+		HasCaughtUp: func() bool { return loop.IsClosed(n.mesh.Synced(tenantsState)) },
+		Mesh:        n.calls.Confirming(),
+	})
 }

@@ -35,6 +35,7 @@ import (
 	"github.com/meshgw/meshgw/node/routes/trials"
 	"github.com/meshgw/meshgw/node/secrets"
 	"github.com/meshgw/meshgw/node/startup"
+	"github.com/meshgw/meshgw/node/status"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -86,7 +87,7 @@ func (n *Node) open(queries map[string]func([]byte) []byte, services map[string]
 		return err
 	}
 	damage := startup.FindDamage(n.self.Dir, n.self.Config.DataDir, n.states, n.record)
-	n.noteIfAlone()
+	startup.NoteIfAlone(n.record, n.self.Dir, n.hasTenantOrSecret())
 	if err := n.routes.ApplyFile(); err != nil {
 		return err
 	}
@@ -204,10 +205,10 @@ func (n *Node) createParts() (err error) {
 		publicAddresses,
 		n.states.Pusher(nodesState),
 	)
-	if n.observability, err = newObservability(self, n.mesh, n.calls, n.report); err != nil {
+	if n.observability, err = status.NewObservability(&self.Node, n.mesh, n.calls, n.report); err != nil {
 		return err
 	}
-	n.convergence = drift.NewConvergence(n.observability.registry)
+	n.convergence = drift.NewConvergence(n.observability.Registry)
 	n.gone = members.GoneMembers{}
 	n.peers = members.NewPeerSaver(&self.Node, n.mesh)
 	n.dns = nameserver.NewMeshDNS(&self.Node, n.mesh, n.members, n.reach, n.report.Phase)
@@ -226,7 +227,7 @@ func (n *Node) createParts() (err error) {
 		Routes:      n.routes,
 		Now:         self.Now,
 		Log:         self.Log,
-		Mesh:        meshroutes.TrialMesh(n.mesh, n.members, n.observability.requests, n.publishTables),
+		Mesh:        meshroutes.TrialMesh(n.mesh, n.members, n.observability.Requests, n.publishTables),
 	})
 	n.features.create(n)
 	n.lastBackup = backup.OpenLastSave(self.Dir, self.Now, self.Log)
@@ -267,7 +268,7 @@ func (n *Node) openPorts(fetcher *startup.Fetcher) (err error) {
 	if !n.self.IsSimulated {
 		n.ports.TakePassed(n.self.Log)
 	}
-	if n.ports.Bound.DNS, err = n.dns.Listen(n.openDNSSockets, n.observability.registry); err != nil {
+	if n.ports.Bound.DNS, err = n.dns.Listen(n.openDNSSockets, n.observability.Registry); err != nil {
 		return err
 	}
 	if err := n.ports.Open(&n.self.Node, n.automatic.Automatic, n.meshTLS); err != nil {
@@ -283,12 +284,12 @@ func (n *Node) createDataPlane() {
 	cfg := n.planeConfig()
 	cfg.IsIncomplete = func() bool { return !n.startup.DataState().HasTenants() }
 	cfg.IsStarting = func() bool { return n.report.Phase() == roster.Starting }
-	n.plane = dataplane.New(cfg, n.self.Log, n.observability.registry)
+	n.plane = dataplane.New(cfg, n.self.Log, n.observability.Registry)
 	if n.ports.HTTP3 != nil {
 		n.plane.AddHTTP3(n.ports.HTTP3, 0)
 	}
 	n.features.connect(n.plane.Proxy())
-	n.features.registerMetrics(n.observability.registry)
+	n.features.registerMetrics(n.observability.Registry)
 	n.features.prepare(current, nil)
 	n.plane.Publish(current, nil)
 	n.credentials.Retain(current)
@@ -368,4 +369,29 @@ func (n *Node) openDNSSockets(addr string) (net.PacketConn, net.Listener, error)
 		return n.ports.Passed.ListenWithUDP("zone.dns", addr, gossip.Sockets{}.Listen)
 	}
 	return gossip.Sockets{}.Listen(addr)
+}
+
+// connectEnrollment gives the enrollment the parts that it works with. It needs more of the node than other features do.
+func (n *Node) connectEnrollment(enrollment *enroll.Node) {
+	enrollment.Connect(enroll.Parts{
+		Mesh:         n.mesh.Mesh,
+		TLS:          n.meshTLS,
+		Dir:          n.self.Dir,
+		Reseal:       n.states.Reseal,
+		Exposed:      n.exposedSecrets,
+		RetireKey:    n.retiredKeys.Retire,
+		RecheckLinks: n.plane.RecheckClientCertificates,
+	})
+	if n.self.Config.MeshTLS.Auto {
+		n.mesh.SetEnrollment(gossip.Enrollment{ServeTLS: enrollment.ServeJoin, KeysFrozen: enrollment.IsRotating})
+	}
+}
+
+func (n *Node) exposedSecrets() []string {
+	var names []string
+	for _, secret := range n.secrets.Secrets() {
+		names = append(names, secret.Name)
+	}
+	slices.Sort(names)
+	return enroll.ExposedSecrets(names, n.automatic.Automatic != nil)
 }

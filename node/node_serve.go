@@ -37,8 +37,8 @@ func (n *Node) serve(ctx context.Context, admin func(context.Context) error, loo
 	defer endRest()
 	group.Go(func() error { return admin(rest) })
 	group.Go(func() error { return n.startup.Run(rest) })
-	if n.observability.spans != nil {
-		group.Go(func() error { return n.observability.spans.Run(rest) })
+	if n.observability.Spans != nil {
+		group.Go(func() error { return n.observability.Spans.Run(rest) })
 	}
 	for _, run := range append(loops, n.loops()...) {
 		group.Go(func() error { run(rest); return nil })
@@ -112,7 +112,7 @@ func (n *Node) loops() []func(context.Context) {
 		n.peers.Run,
 		n.credentials.Run,
 		n.bans.Run,
-		n.observability.reports.Run,
+		n.observability.Reports.Run,
 		n.trials.Run,
 		n.tickets.Run,
 		n.reach.Run,

@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/node/nameserver"
 	"github.com/meshgw/meshgw/node/routes/drift"
+	"github.com/meshgw/meshgw/node/status"
 	"github.com/meshgw/meshgw/test/docpage"
 	"github.com/meshgw/meshgw/test/repo"
 )
@@ -23,7 +24,7 @@ var update = flag.Bool("update", false, "rewrite the parts of the docs that are 
 
 func TestTheReferenceHasEveryMetric(t *testing.T) {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collector{})
+	registry.MustRegister(new(status.Collector))
 	var all features
 	all.create(&Node{self: new(localNode)})
 	all.registerMetrics(registry)

@@ -151,6 +151,9 @@ func (b *Bans) Merge(data []byte) error {
 // Entry returns the ban of a prefix or its removal, for ServeConfirm at another node.
 func (b *Bans) Entry(p netip.Prefix) []byte { return b.list.Entry(time.Now(), p) }
 
+// ConfirmService tells another node that this node has saved a ban. The request is the entry of the ban.
+const ConfirmService = "bans-confirm"
+
 // ServeConfirm merges the result of another node's Entry, and returns when it is enforced and saved.
 func (b *Bans) ServeConfirm(entry []byte) ([]byte, error) {
 	if err := b.Merge(entry); err != nil {

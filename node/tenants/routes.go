@@ -121,3 +121,11 @@ func (s *Store) Clashes(limit int) (clashes []string) {
 	}
 	return clashes
 }
+
+// FindInService returns the tenant with a name, or nil. As for requests, table wins over the stored tenants.
+func (s *Store) FindInService(table *routetable.Table, name string) *routetable.CompiledTenant {
+	if t := table.Tenant(name); t != nil {
+		return t
+	}
+	return s.Find(name)
+}

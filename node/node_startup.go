@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
-	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/startup"
 
@@ -31,35 +30,13 @@ func (n *Node) openRecord() (err error) {
 		HasData:    n.hasTenantOrSecret,
 		HasPeer:    func() bool { return n.limitMesh.HasPeers() },
 		Secret:     func() []byte { return n.limitState.MeshSecret() },
-		Compare:    n.compareLimitSecrets,
+		Compare:    func(ctx context.Context) { startup.CompareLimitSecrets(ctx, n.mesh.Mesh) },
 	})
 	return nil
 }
 
 func (n *Node) hasTenantOrSecret() bool {
-	return hasEntries(n.tenants.Map) || hasEntries(n.secrets.Map)
-}
-
-// noteIfAlone tells the record if nothing shows that this node has been part of a mesh. The states must be loaded.
-func (n *Node) noteIfAlone() {
-	if len(members.SavedPeers(n.self.Dir)) == 0 && !n.hasTenantOrSecret() {
-		n.record.MarkAlone()
-	}
-}
-
-func hasEntries(m *saved.Map) bool {
-	for range m.Values().All() {
-		return true
-	}
-	return false
-}
-
-// comparedPeers is the number of peers, besides the seeds, with which a node compares its limit secret.
-const comparedPeers = 8
-
-func (n *Node) compareLimitSecrets(ctx context.Context) {
-	n.mesh.Push(limitsState)
-	n.mesh.Fetch(ctx, limitsState, comparedPeers)
+	return startup.HasEntries(n.tenants.Map, n.secrets.Map)
 }
 
 func (n *Node) newFetcher() *startup.Fetcher {

@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"errors"
@@ -32,10 +32,10 @@ func newExporter(cfg *settings.Config, build string, log zerolog.Logger) (*traci
 	return e, err
 }
 
-func (n collector) collectSpans(set setter) {
+func (n *Collector) collectSpans(set setter) {
 	var s tracing.Stats
-	if n.observability.spans != nil {
-		s = n.observability.spans.Stats()
+	if n.Spans != nil {
+		s = n.Spans.Stats()
 	}
 	set("trace_exported_total", float64(s.Exported))
 	set("trace_dropped_total", float64(s.Dropped), "queue_full")

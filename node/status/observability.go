@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
@@ -8,41 +8,43 @@ import (
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/internal/telemetry/tracing"
 	"github.com/meshgw/meshgw/node/availability"
+	"github.com/meshgw/meshgw/node/local"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/traffic"
 )
 
-// observability is what a node records about itself and its requests.
-type observability struct {
-	registry *prometheus.Registry
-	requests *telemetry.Ring
-	traffic  *telemetry.Traffic
-	reports  *traffic.Reports
-	spans    *tracing.Exporter // nil if tracing is off
+// Observability is what a node records about itself and its requests.
+type Observability struct {
+	Registry *prometheus.Registry
+	Requests *telemetry.Ring
+	Traffic  *telemetry.Traffic
+	Reports  *traffic.Reports
+	Spans    *tracing.Exporter // nil if tracing is off
 }
 
-func newObservability(
-	self *localNode,
-	mesh *meshRef,
+// NewObservability returns an Observability. It does not use the mesh yet.
+func NewObservability(
+	self *local.Node,
+	mesh members.Mesh,
 	calls *members.Caller,
 	report *availability.Report,
-) (*observability, error) {
+) (*Observability, error) {
 	spans, err := newExporter(&self.Config, self.Build, self.Log)
 	if err != nil {
 		return nil, err
 	}
-	o := &observability{
-		registry: prometheus.NewRegistry(),
-		requests: telemetry.NewRing(self.Config.Requests.Records, self.Config.Requests.Bytes),
-		traffic:  telemetry.NewTraffic(),
-		spans:    spans,
+	o := &Observability{
+		Registry: prometheus.NewRegistry(),
+		Requests: telemetry.NewRing(self.Config.Requests.Records, self.Config.Requests.Bytes),
+		Traffic:  telemetry.NewTraffic(),
+		Spans:    spans,
 	}
-	o.registry.MustRegister(
+	o.Registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
-	o.traffic.SetYield(sched.Yield)
-	o.reports = traffic.New(traffic.Config{
+	o.Traffic.SetYield(sched.Yield)
+	o.Reports = traffic.New(traffic.Config{
 		Node:    self.Config.Node.Name,
 		Region:  self.Config.Node.Region,
 		Now:     self.Now,
@@ -50,6 +52,6 @@ func newObservability(
 		Members: func() int { return len(mesh.Members()) },
 		CallAll: calls.CallAll,
 		Call:    calls.CallNode,
-	}, o.traffic)
+	}, o.Traffic)
 	return o, nil
 }

@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"crypto/sha256"
@@ -10,18 +10,52 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/state/datastate"
+	"github.com/meshgw/meshgw/internal/telemetry/logs"
+	"github.com/meshgw/meshgw/internal/telemetry/tracing"
+	"github.com/meshgw/meshgw/node/availability"
+	"github.com/meshgw/meshgw/node/backup"
+	"github.com/meshgw/meshgw/node/bans"
+	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/doctor"
+	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/local"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/regions"
+	"github.com/meshgw/meshgw/node/routes"
 	"github.com/meshgw/meshgw/node/routes/drift"
+	"github.com/meshgw/meshgw/node/routes/trials"
+	"github.com/meshgw/meshgw/node/startup"
 	"github.com/meshgw/meshgw/quota"
 )
 
 // maxAutomaticSeries limits the series for ACME certificates, of which there may be 50,000.
 const maxAutomaticSeries = 1000
 
-// collector reads the counters of all parts when Prometheus scrapes. The parts do not depend
+// Collector reads the counters of all parts when Prometheus scrapes. The parts do not depend
 // on Prometheus.
-type collector struct{ *Node }
+type Collector struct {
+	Self        *local.Node
+	Logs        *logs.Log
+	Mesh        *gossip.Mesh
+	Members     *members.List
+	Routes      *routes.Routes
+	Drift       *drift.Watch
+	Trials      *trials.Trials
+	Limiter     *limits.Limiter
+	Bans        *bans.Bans
+	Startup     *startup.Startup
+	Report      *availability.Report
+	Rotation    *availability.Rotation
+	RegionLinks *regions.Links
+	LastBackup  *backup.LastSave
+	ACME        *certificates.Coordinator
+	Spans       *tracing.Exporter // nil if tracing is off
+
+	// Certificates returns the certificates in use, with at most maxACME of the ACME certificates.
+	Certificates func(maxACME int) []doctor.Certificate
+}
 
 // descriptions returns the description of each metric by its name without the prefix meshgw_.
 func descriptions() map[string]*prometheus.Desc {
@@ -180,14 +214,14 @@ func descriptions() map[string]*prometheus.Desc {
 }
 
 // Describe implements prometheus.Collector.
-func (n collector) Describe(ch chan<- *prometheus.Desc) {
+func (n *Collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range descriptions() {
 		ch <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (n collector) Collect(ch chan<- prometheus.Metric) {
+func (n *Collector) Collect(ch chan<- prometheus.Metric) {
 	d := descriptions()
 	set := func(name string, value float64, labels ...string) {
 		kind := prometheus.GaugeValue
@@ -196,43 +230,43 @@ func (n collector) Collect(ch chan<- prometheus.Metric) {
 		}
 		ch <- prometheus.MustNewConstMetric(d[name], kind, value, labels...)
 	}
-	set("build_info", 1, n.self.Build, runtime.Version())
+	set("build_info", 1, n.Self.Build, runtime.Version())
 	n.collectDataState(set)
-	set("last_backup_timestamp_seconds", float64(n.lastBackup.Unix()))
+	set("last_backup_timestamp_seconds", float64(n.LastBackup.Unix()))
 	n.collectMembers(set)
-	table := n.routes.Table()
+	table := n.Routes.Table()
 	set("routes_version", float64(table.Version()))
 	set("routes_info", 1, table.Digest(), n.meshID())
-	newest := drift.Newest(n.members.ServedTables()).Version
+	newest := drift.Newest(n.Members.ServedTables()).Version
 	set("routes_versions_behind", float64(newest-min(table.Version(), newest)))
-	set("routes_drift_seconds", n.drift.Duration(time.Now()).Seconds())
-	set("routes_conflicts_total", float64(n.routes.ConflictCount()))
-	set("routes_pending", float64(len(n.routes.Pending())))
+	set("routes_drift_seconds", n.Drift.Duration(time.Now()).Seconds())
+	set("routes_conflicts_total", float64(n.Routes.ConflictCount()))
+	set("routes_pending", float64(len(n.Routes.Pending())))
 	n.collectTrials(set)
-	set("bans", float64(n.bans.Count()))
-	set("cpu_usage_ratio", n.report.Load().CPU)
+	set("bans", float64(n.Bans.Count()))
+	set("cpu_usage_ratio", n.Report.Load().CPU)
 	n.collectGossip(set)
 	n.collectLimits(ch, d["limit_report_age_seconds"], set)
 	n.collectSpans(set)
 	n.collectCertificates(set)
 	n.collectACME(set)
-	events, requests := n.self.logs.Dropped()
+	events, requests := n.Logs.Dropped()
 	set("log_dropped_total", float64(events), "event")
 	set("log_dropped_total", float64(requests), "request")
 }
 
 // meshID tells this mesh from others that the same Prometheus watches. All nodes have the secret that it
 // is made of.
-func (n collector) meshID() string {
-	sum := sha256.Sum256(append([]byte("mesh id "), n.limiter.Secret()[:]...))
+func (n *Collector) meshID() string {
+	sum := sha256.Sum256(append([]byte("mesh id "), n.Limiter.Secret()[:]...))
 	return hex.EncodeToString(sum[:4])
 }
 
 // setter reports a value. The names of counters end in _total, all others are gauges.
 type setter func(name string, value float64, labels ...string)
 
-func (n collector) collectDataState(set setter) {
-	current := n.startup.DataState()
+func (n *Collector) collectDataState(set setter) {
+	current := n.Startup.DataState()
 	for _, state := range datastate.All() {
 		value := 0.0
 		if state == current {
@@ -242,10 +276,10 @@ func (n collector) collectDataState(set setter) {
 	}
 }
 
-func (n collector) collectMembers(set setter) {
+func (n *Collector) collectMembers(set setter) {
 	count := map[[2]string]int{}
-	members := n.mesh.Members()
-	measures := n.members.MeasuresPeers(members)
+	members := n.Mesh.Members()
+	measures := n.Members.MeasuresPeers(members)
 	for _, m := range members {
 		count[[2]string{m.Region, m.Status}]++
 		if measures && m.RTT > 0 && m.Status == api.MemberAlive {
@@ -256,25 +290,25 @@ func (n collector) collectMembers(set setter) {
 		set("members", float64(members), labels[:]...)
 	}
 	isolated := 0.0
-	if n.mesh.Isolated() {
+	if n.Mesh.Isolated() {
 		isolated = 1
 	}
 	set("isolated", isolated)
 	drained := 0.0
-	if since, _ := n.rotation.Drained(); !since.IsZero() {
+	if since, _ := n.Rotation.Drained(); !since.IsZero() {
 		drained = time.Since(since).Seconds()
 	}
 	set("drained_seconds", drained)
-	for _, closed := range n.regionLinks.Closed() {
+	for _, closed := range n.RegionLinks.Closed() {
 		set("region_unreachable", 1, closed.Region)
 	}
 }
 
 // collectCertificates reports for each use and name the certificate that expires first,
 // because a file may hold an old and a new one.
-func (n collector) collectCertificates(set setter) {
+func (n *Collector) collectCertificates(set setter) {
 	first := map[[2]string]doctor.Certificate{}
-	for _, c := range append(n.certificateFacts(), n.automaticCertificates(maxAutomaticSeries)...) {
+	for _, c := range n.Certificates(maxAutomaticSeries) {
 		id := [2]string{c.Use, c.Names}
 		if known, ok := first[id]; !ok || c.Until.Before(known.Until) {
 			first[id] = c
@@ -287,8 +321,8 @@ func (n collector) collectCertificates(set setter) {
 }
 
 // collectACME counts the host names that get certificates by ACME.
-func (n collector) collectACME(set setter) {
-	if c := n.automatic.Status(); c != nil {
+func (n *Collector) collectACME(set setter) {
+	if c := n.ACME.Status(); c != nil {
 		for state, names := range map[string]int{"valid": c.Valid - c.Failing, "failing": c.Failing, "missing": c.Missing} {
 			set("acme_certificates", float64(names), state)
 		}
@@ -303,7 +337,7 @@ func (n collector) collectACME(set setter) {
 			}
 		}
 		set("acme_unreachable", oneIfSet(c.Unreachable))
-		set("acme_gossip_received_bytes_total", float64(n.automatic.Automatic.Store().Received()))
+		set("acme_gossip_received_bytes_total", float64(n.ACME.Automatic.Store().Received()))
 	}
 }
 
@@ -314,9 +348,9 @@ func oneIfSet(problem string) float64 {
 	return 1
 }
 
-func (n collector) collectGossip(set setter) {
-	s := n.mesh.Stats()
-	for _, k := range n.mesh.Keys() {
+func (n *Collector) collectGossip(set setter) {
+	s := n.Mesh.Stats()
+	for _, k := range n.Mesh.Keys() {
 		set("gossip_sealed_total", float64(k.Sealed), k.Fingerprint)
 	}
 	set("gossip_bytes_total", float64(s.PacketBytesIn), "in", "packet")
@@ -337,12 +371,12 @@ func (n collector) collectGossip(set setter) {
 	}
 }
 
-func (n collector) collectLimits(ch chan<- prometheus.Metric, ages *prometheus.Desc, set setter) {
-	s := n.limiter.Stats()
+func (n *Collector) collectLimits(ch chan<- prometheus.Metric, ages *prometheus.Desc, set setter) {
+	s := n.Limiter.Stats()
 	for reason, count := range map[string]uint64{"malformed": s.Malformed, "stranger": s.Strangers, "stale": s.Stale, "ahead": s.Ahead} {
 		set("gossip_refused_total", float64(count), "limit_report", reason)
 	}
-	set("gossip_refused_total", float64(n.limiter.Dropped()), "limit_report", "queue_full")
+	set("gossip_refused_total", float64(n.Limiter.Dropped()), "limit_report", "queue_full")
 	set("limit_keys", float64(s.Keys), "user")
 	set("limit_keys", float64(s.Homes), "home")
 	set("limit_shortages_total", float64(s.TrafficShortage.Count), "traffic")
@@ -357,8 +391,8 @@ func (n collector) collectLimits(ch chan<- prometheus.Metric, ages *prometheus.D
 	ch <- prometheus.MustNewConstHistogram(ages, s.Ages.Count, s.Ages.Sum.Seconds(), buckets)
 }
 
-func (n collector) collectTrials(set setter) {
-	s := n.trials.Stats()
+func (n *Collector) collectTrials(set setter) {
+	s := n.Trials.Stats()
 	set("routes_trial_share", s.Share)
 	for end, count := range s.Ends {
 		set("routes_trials_total", float64(count), end)
