@@ -13,7 +13,7 @@ func appendFutureField(b []byte) []byte {
 	return protowire.AppendVarint(protowire.AppendTag(b, fieldFuture, protowire.VarintType), 1)
 }
 
-func (n *Node) setFutureField(num protowire.Number) {
+func (n *Report) setFutureField(num protowire.Number) {
 	if num == fieldFuture {
 		n.Build += " of the next version"
 	}
