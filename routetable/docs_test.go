@@ -183,7 +183,7 @@ func readExample(t *testing.T, b *block) []byte {
 	example, err := os.ReadFile(b.exampleFile())
 	if err != nil {
 		t.Fatalf("the block %s has no example. Write a short, complete route file that uses the block, save it as routetable/%s, "+
-			"and run: go generate ./internal/testing/docpage (%v)", strings.Join(b.path, "."), b.exampleFile(), err)
+			"and run: go generate ./test/docpage (%v)", strings.Join(b.path, "."), b.exampleFile(), err)
 	}
 	return example
 }
@@ -235,7 +235,7 @@ func TestTheReferenceHasEveryKeyOfARouteFile(t *testing.T) {
 	for name, content := range pages {
 		if err := docpage.Check(filepath.Join(repo.Path(t, "docs/reference"), name+".md"), "keys", content, *update); os.IsNotExist(err) {
 			t.Errorf("the top-level key %[1]s has no page. Copy docs/reference/access.md to docs/reference/%[1]s.md, change its title and "+
-				"introduction, and run: go generate ./internal/testing/docpage", name)
+				"introduction, and run: go generate ./test/docpage", name)
 		} else if err != nil {
 			t.Error(err)
 		}

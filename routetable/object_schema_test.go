@@ -233,6 +233,6 @@ func TestSchemaAgreesWithSpec(t *testing.T) {
 		return
 	}
 	if !bytes.Equal(routetable.Schema(), want.Bytes()) {
-		t.Error("schema.json is outdated. Run: go generate ./internal/testing/docpage")
+		t.Error("schema.json is outdated. Run: go generate ./test/docpage")
 	}
 }
