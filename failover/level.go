@@ -19,7 +19,7 @@ type Basis uint8
 
 // The bases of a level.
 const (
-	NoLevel     Basis = iota // the node is too old to publish a level
+	NoLevel     Basis = iota // no node of the region has reported on the upstream
 	BasisActive              // the node's endpoints have answered requests lately
 	// BasisIdle means that the node's endpoints have not answered requests lately, so other nodes may know better.
 	BasisIdle
@@ -89,29 +89,11 @@ func (v *View) IsQuestioned(upstream string) bool {
 	return false
 }
 
-// HasNodeWithoutLevel reports whether a node of another region reports on an upstream, but publishes no level.
-func (v *View) HasNodeWithoutLevel(upstream string) bool {
-	for name, nodes := range v.regions {
-		if name != v.self.Region && nodes.reportsOn(upstream) && v.Level(upstream, name).Basis == NoLevel {
-			return true
-		}
-	}
-	return false
-}
-
-func (r *regionNodes) reportsOn(upstream string) bool {
-	_, ok := r.sumOf(upstream)
-	for i := 0; i < len(r.peers) && !ok; i++ {
-		_, ok = r.peers[i].Loads.on(upstream)
-	}
-	return ok
-}
-
 // combineLevels returns the level of a region, given the levels of its nodes. The region falls short by what most nodes
 // report, so a single node with a bad network path or a bad client moves no requests of other regions. Idle nodes count
 // only if all nodes are idle, and then only those that have seen a fault. It may modify levels.
 func combineLevels(levels []Level) Level {
-	if len(levels) == 0 || slices.ContainsFunc(levels, func(l Level) bool { return l.Basis == NoLevel }) {
+	if len(levels) == 0 {
 		return Level{}
 	}
 	if !slices.ContainsFunc(levels, Level.IsImpaired) {

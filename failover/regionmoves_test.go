@@ -124,7 +124,7 @@ func TestARegionHasTheLevelThatMostOfItsActiveNodesPublish(t *testing.T) {
 		"the others are idle":    {[]failover.Level{bad, idle(good), idle(good)}, bad},
 		"all are idle":           {[]failover.Level{idle(bad), idle(good), idle(good)}, bad},
 		"the only active serves": {[]failover.Level{idle(bad), idle(bad), good}, good},
-		"a node is too old":      {[]failover.Level{bad, bad, {}}, failover.Level{}},
+		"no node has reported":   {nil, failover.Level{}},
 	} {
 		var peers []failover.Peer
 		for i, level := range tt.nodes {
@@ -133,7 +133,7 @@ func TestARegionHasTheLevelThatMostOfItsActiveNodesPublish(t *testing.T) {
 		}
 		v := failover.NewView(failover.Peer{ID: "self", Region: "us"}, peers)
 		got := v.Level("up", "eu")
-		if got != tt.want || v.HasNodeWithoutLevel("up") != (tt.want.Basis == failover.NoLevel) {
+		if got != tt.want {
 			t.Errorf("%s: level %+v, want %+v", name, got, tt.want)
 		}
 	}

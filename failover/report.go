@@ -19,8 +19,8 @@ type Verdict struct {
 }
 
 // AllAddresses is the Verdict.Address of a report that covers all addresses of a URL.
-// It is sent after the reports on single addresses: older nodes ignore Address and use
-// the last report on a URL.
+// It is sent after the reports on single addresses, because the last report on a URL
+// counts for the whole URL.
 const AllAddresses = "*"
 
 // Verdicts has all reports of a node on endpoints. They change rarely, and are valid

@@ -37,7 +37,7 @@ type State interface {
 }
 
 // An ExtendedState is a State whose digest has a base part and an extension. Nodes announce the hashes of both
-// separately. Version 0.5.0 compares them in that form, and would otherwise exchange equal replicas without end.
+// separately. Peers compare them in that form, and would otherwise exchange equal replicas without end.
 type ExtendedState interface {
 	State
 

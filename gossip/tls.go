@@ -72,8 +72,7 @@ func (c *calls) dial(ctx context.Context, addr, name string) (*stream.Stream, er
 		return c.dialStream(ctx, addr, nil)
 	}
 	s, err := c.dialStream(ctx, addr, trust.Client(name))
-	// Older nodes answer ErrKey where newer ones answer ErrCertificate.
-	if trust.Prefer && (errors.Is(err, ErrCertificate) || errors.Is(err, ErrKey)) {
+	if trust.Prefer && errors.Is(err, ErrCertificate) {
 		return c.dialStream(ctx, addr, nil)
 	}
 	return s, err

@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/members/calls"
+	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 // factsService is called by other nodes: it returns the doctor.Facts of this node.
@@ -36,9 +37,10 @@ func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
 		round.Answers = append(round.Answers, doctor.NodeReport{Facts: a.Value, Asked: a.Sent, Answered: a.Received})
 	}
 	slices.SortFunc(unanswered, func(a, b api.Unanswered) int { return cmp.Compare(a.Node, b.Node) })
+	tooOld := members.Before(roster.OldestCapability, m.All())
 	for _, u := range unanswered {
 		info := m.Find(u.Node)
-		if info.Alive() && info.Report.IsUnsupported() {
+		if slices.Contains(tooOld, u.Node) {
 			round.Unsupported = append(round.Unsupported, doctor.UnsupportedNode{
 				Name:   u.Node,
 				Reason: members.UnsupportedError{Build: info.Report.Build}.Error(),

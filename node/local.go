@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/node/keystore"
 	"github.com/meshgw/meshgw/node/local"
+	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/node/migrate"
 	"github.com/meshgw/meshgw/node/settings"
 )
@@ -44,6 +46,7 @@ func (l *localNode) open() (err error) {
 	l.CPUTime = l.env.cpuTime
 	l.Listen = l.env.listen
 	l.IsSimulated = l.env.Listen != nil
+	l.Capability = cmp.Or(l.env.Capability, roster.CurrentCapability)
 	l.Started = l.Now()
 	if l.Dir, err = datadir.Open(l.Config.DataDir, l.Log); err != nil {
 		return err

@@ -33,6 +33,8 @@ type Environment struct {
 	ReopenAccessLog func() error // called by Node.Reload; nil if there is no file to reopen
 
 	LargeMesh int // number of live nodes above which reporters add up loads; 0 = 64
+
+	Capability int // lets the node pass for another release; if zero, it reports roster.CurrentCapability
 }
 
 func (w Environment) listen(addr string) (net.Listener, error) {

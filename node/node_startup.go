@@ -3,13 +3,10 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/startup"
-
-	"github.com/meshgw/meshgw/node/members/roster"
 )
 
 // openRecord opens the record of whether this node has its mesh's data, and of the mesh's ID. It has to be called
@@ -47,11 +44,6 @@ func (n *Node) newFetcher() *startup.Fetcher {
 		Routes:    routesState,
 		Alone:     members.IsAlone(&n.self.Node),
 		Committed: n.establishment.Changed,
-		IsReady: func(id string) bool {
-			return slices.ContainsFunc(n.members.Roster.Nodes(), func(peer roster.Report) bool {
-				return peer.ID == id && peer.Phase != "" && peer.Phase != roster.Starting
-			})
-		},
 	})
 }
 

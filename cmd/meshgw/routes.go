@@ -14,7 +14,6 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/internal/loop"
-	"github.com/meshgw/meshgw/internal/oldernodes"
 	"github.com/meshgw/meshgw/internal/text/printable"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -170,7 +169,7 @@ func printFailures(ctx context.Context, w io.Writer, client *api.Client, version
 	}
 	for _, check := range d.Checks {
 		for _, f := range check.Findings {
-			if strings.HasPrefix(oldernodes.BlamedChange(f), fmt.Sprintf("%d@", version)) {
+			if strings.HasPrefix(f.Change, fmt.Sprintf("%d@", version)) {
 				printf(w, "%s\nto undo the change: %s\n", f.What, f.Next)
 			}
 		}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
-	"github.com/meshgw/meshgw/internal/oldernodes"
 )
 
 func statusCommand() *cobra.Command {
@@ -212,8 +211,8 @@ func stateText(state string) string {
 
 // driftReason says why a node is behind, with the time in the user's time zone.
 func driftReason(n api.DriftNode) string {
-	if since := oldernodes.UnreachableSince(n); !since.IsZero() {
-		return "unreachable since " + since.Local().Format(time.DateTime)
+	if !n.UnreachableSince.IsZero() {
+		return "unreachable since " + n.UnreachableSince.Local().Format(time.DateTime)
 	}
 	return n.Reason
 }

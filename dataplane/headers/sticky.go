@@ -63,7 +63,7 @@ func (h *Writer) appendCookie(fields []message.Field, x *exchange.Exchange) []me
 	if hasCookie(x, cookies) {
 		return fields
 	}
-	value := stickyCookie(x, sticky, cookies.Names[0], cookies.Values[x.Attempt.Endpoint])
+	value := stickyCookie(x, sticky, cookies.Name, cookies.Values[x.Attempt.Endpoint])
 	if age := time.Duration(sticky.MaxAge); age > 0 {
 		value = strconv.AppendInt(append(value, "; Max-Age="...), int64(age/time.Second), 10)
 	}
@@ -79,18 +79,14 @@ func (h *Writer) endOtherSessions(x *exchange.Exchange) {
 		if u == nil || u.Name == x.Target.Upstream.Name {
 			continue
 		}
-		if u.Sticky == nil || u.Spec.Balance.Sticky.Cookie != "" {
+		if u.Sticky == nil || u.Sticky.Header != "" || u.Spec.Balance.Sticky.Cookie != "" {
 			continue
 		}
-		cookies := h.sticky.Cookies(u)
-		for _, name := range cookies.Names {
-			for value := range x.StickyCookies(name) {
-				// The name without a suffix may belong to any upstream.
-				belongsToU := name != u.Sticky.Cookie || cookies.Find(value) != nil
-				if belongsToU && !setsCookie(x.Result.StickyCookies, name) {
-					expired := append(stickyCookie(x, u.Sticky, name, ""), "; Max-Age=0"...)
-					x.Result.StickyCookies = message.Append(x.Result.StickyCookies, "set-cookie", expired)
-				}
+		name := h.sticky.Cookies(u).Name
+		for range x.StickyCookies(name) {
+			if !setsCookie(x.Result.StickyCookies, name) {
+				expired := append(stickyCookie(x, u.Sticky, name, ""), "; Max-Age=0"...)
+				x.Result.StickyCookies = message.Append(x.Result.StickyCookies, "set-cookie", expired)
 			}
 		}
 	}
@@ -124,11 +120,9 @@ func hasCookie(x *exchange.Exchange, cookies *live.StickyCookies) bool {
 	if e != x.StickyEndpoint {
 		return false
 	}
-	for _, name := range cookies.Names {
-		for value := range x.StickyCookies(name) {
-			if string(value) == cookies.Values[e] {
-				return true
-			}
+	for value := range x.StickyCookies(cookies.Name) {
+		if string(value) == cookies.Values[e] {
+			return true
 		}
 	}
 	return false

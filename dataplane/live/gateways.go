@@ -89,7 +89,7 @@ func (g *regionGateways) update(now time.Time, u *Upstream, mesh *Mesh) {
 	wanted := linkConfiguration{u, mesh.Words}
 	for _, e := range g.endpointOf {
 		if g.configuredFor != wanted {
-			e.ConfigureGateway(u.CompiledUpstream, max(1, len(u.Endpoints)), !mesh.Older[e.Gateway])
+			e.ConfigureGateway(u.CompiledUpstream, max(1, len(u.Endpoints)))
 		}
 		g.planner.applyReachability(now, e)
 	}

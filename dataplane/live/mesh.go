@@ -12,7 +12,6 @@ type Mesh struct {
 	RoundTrip map[string]time.Duration // the round-trip time to the nearest node of each other region
 	Links     map[string]string        // by node: host:port of the listener for other gateways, if it has one
 	Trials    map[string]string        // by node: Trial.Ref of the table on trial that it has, if any
-	Older     map[string]bool          // the nodes before version 0.6.0, which rely on the sender to queue forwarded requests
 	// Words changes whenever the nodes or their reports on endpoints change. It is only compared.
 	Words uint64
 

@@ -158,8 +158,7 @@ func (p *Planner) UpdatePlan(now time.Time, u *Upstream) *RegionPlan {
 	}
 	home := regions[0]
 	home.Judgement = plan.Regions[0].ownJudgement // nodes that published what they follow would keep a verdict alive
-	withLastResort := home.Health == 0 && !plan.hidesCapacity(u, mesh, home)
-	plan.MaxConcurrent = cmp.Or(u.maxConcurrent(now, withLastResort), p.capacityInAdvance(u, mesh))
+	plan.MaxConcurrent = cmp.Or(u.maxConcurrent(now, home.Health == 0), p.capacityInAdvance(u))
 	plan.level = u.withBasis(now, mesh, failover.OwnLevel(home, plan.Split))
 	plan.steady = home.Health == 1 && plan.Share(0) == 1
 	p.setGates(u, plan, mesh, regions, demand.Own)
@@ -260,7 +259,12 @@ func (u *Upstream) withLevel(r, home failover.Region, mesh *Mesh) failover.Regio
 	r.Answers = r.Unchecked > 0
 	level := mesh.viewFor(u).Level(u.Name, r.Name)
 	if level.Basis == failover.NoLevel {
-		return withoutLevel(r, home)
+		// Until its nodes report capacity, the region must not keep this node from using its own last resort.
+		if r.Room <= 0 && home.Health == 0 && home.Answers {
+			r.Health = 0
+			r.Unchecked = 0
+		}
+		return r
 	}
 	if !u.judgesResults() {
 		level.Fault = failover.NoFault

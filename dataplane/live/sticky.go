@@ -4,7 +4,6 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
-	"slices"
 
 	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/quota"
@@ -15,9 +14,7 @@ import (
 // address if the host name has several addresses, and the region if several regions have the URL. So all nodes use the
 // same values, and a client can neither forge a value nor read an address from it.
 type StickyCookies struct {
-	// Names are the names under which a client may have the cookie. New cookies get the first name, which also takes
-	// precedence in a request.
-	Names []string
+	Name string // the name of the cookie; empty if the upstream uses none
 
 	secret    *quota.Secret
 	Endpoints map[string]*endpoint.Endpoint
@@ -48,7 +45,7 @@ func (t *StickyCookies) Find(value []byte) *endpoint.Endpoint {
 // StickySessions.Cookies has last returned for u.
 func (u *Upstream) EndpointOfCookie(name, value []byte) *endpoint.Endpoint {
 	t := u.stickyCookies.Load()
-	if t == nil || !slices.Contains(t.Names, string(name)) {
+	if t == nil || t.Name == "" || t.Name != string(name) {
 		return nil
 	}
 	return t.Find(value)
@@ -70,7 +67,7 @@ func (sessions *StickySessions) Cookies(u *Upstream) *StickyCookies {
 		Endpoints: map[string]*endpoint.Endpoint{},
 		Values:    map[*endpoint.Endpoint]string{},
 	}
-	t.Names = cookieNames(secret, u)
+	t.Name = cookieName(secret, u)
 	t.remote = map[string]*endpoint.Endpoint{}
 	byHeader := u.Sticky != nil && u.Sticky.Header != ""
 	isAmbiguous := urlsOfSeveralRegions(u.Endpoints)
@@ -142,18 +139,16 @@ func urlsOfSeveralRegions(endpoints []*endpoint.Endpoint) map[string]bool {
 	return urls
 }
 
-// cookieNames returns StickyCookies.Names. The default name has a suffix, so that neither another upstream nor another
-// mesh on the same host overwrites the cookie. The name without the suffix is read too, because clients may still
-// have a cookie from a release before 0.5.0.
-func cookieNames(secret *quota.Secret, u *Upstream) []string {
+// cookieName returns StickyCookies.Name. The default name has a suffix, so that neither another upstream nor another
+// mesh on the same host overwrites the cookie.
+func cookieName(secret *quota.Secret, u *Upstream) string {
 	switch {
 	case u.Sticky == nil || u.Sticky.Header != "":
-		return nil
+		return ""
 	case u.Spec.Balance.Sticky.Cookie != "":
-		return []string{u.Sticky.Cookie}
+		return u.Sticky.Cookie
 	}
-	own := u.Sticky.Cookie + "-" + stickyValue(secret, u.Name, "")[:nameSuffix]
-	return []string{own, u.Sticky.Cookie}
+	return u.Sticky.Cookie + "-" + stickyValue(secret, u.Name, "")[:nameSuffix]
 }
 
 func stickyValue(secret *quota.Secret, upstream, endpoint string) string {

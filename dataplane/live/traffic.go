@@ -214,10 +214,10 @@ func (u *Upstream) hasLocal(condition func(*failover.Endpoint) bool) bool {
 // regions send nothing until they know of an endpoint here, and then they don't have to wait for the next load report.
 //
 // It is 0 if no requests are forwarded for u. It is also 0 if the region has addresses that are only for one node, because
-// other regions know of these already. An empty endpoint set is no endpoint, unless an older node could take it for one.
-func (p *Planner) capacityInAdvance(u *Upstream, mesh *Mesh) int {
+// other regions know of these already. An empty endpoint set is no endpoint.
+func (p *Planner) capacityInAdvance(u *Upstream) int {
 	isHere := func(e *endpoint.Endpoint) bool {
-		return e.Configured.Region == p.region && (!e.Configured.Set || len(mesh.Older) > 0)
+		return e.Configured.Region == p.region && !e.Configured.Set
 	}
 	if !u.Failover || u.Direct {
 		return 0

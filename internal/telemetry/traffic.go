@@ -196,7 +196,6 @@ type Count struct {
 	Errors   uint64  `json:"errors"`
 	Latency  Buckets `json:"latency,omitempty"`
 
-	// Older nodes do not report these.
 	Classes [StatusClasses]uint64 `json:"classes,omitzero"` // requests by the class of their status
 	In      uint64                `json:"in,omitzero"`      // bytes of the bodies
 	Out     uint64                `json:"out,omitzero"`

@@ -11,7 +11,6 @@ import (
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/members/roster"
 )
 
@@ -71,14 +70,6 @@ func (a *Manager) RequestRotation(
 	to, err := a.members.LiveNode(name, a.self.Config.Node.Name)
 	if err != nil {
 		return roster.Report{}, false, err
-	}
-	if ask.Keep && members.IsBefore060(to.Report.Build) {
-		return roster.Report{}, false, api.NewProblem(
-			http.StatusConflict,
-			"%s runs meshgw %s, which cannot keep a drain: upgrade it, or drain it without --keep",
-			name,
-			to.Report.Build,
-		)
 	}
 	a.rotation.requestMu.Lock()
 	defer a.rotation.requestMu.Unlock()

@@ -83,8 +83,7 @@ func (r *Rotation) IsKept() bool { return r.kept.Load().Kept }
 // ServeKeptDrain answers a call of KeptDrainService.
 func (r *Rotation) ServeKeptDrain([]byte) ([]byte, error) { return json.Marshal(r.kept.Load()) }
 
-// askKeptDrain asks another node whether its drain is kept. Without an answer, as from a node before version 0.6.0, the
-// drain does not count as kept.
+// askKeptDrain asks another node whether its drain is kept. Without an answer, the drain does not count as kept.
 func (a *Manager) askKeptDrain(ctx context.Context, name string) (answer keptDrainAnswer) {
 	ctx, cancel := context.WithTimeout(ctx, calls.Timeout)
 	defer cancel()

@@ -56,6 +56,7 @@ func NewReport(
 			Region:          node.Region,
 			Zone:            node.Zone,
 			Build:           self.Build,
+			Capability:      self.Capability,
 			StartedAt:       self.Started.UnixMilli(),
 			Authority:       authority,
 			PublicAddresses: publicAddresses,
@@ -79,7 +80,6 @@ func NewReport(
 func (r *Report) State() roster.Report {
 	node := r.constant
 	node.Reports = roster.ReportsLevel
-	node.Capability = roster.CurrentCapability
 	node.Weight = int(r.weight.Load())
 	node.Phase = r.Phase()
 	node.Load = *r.load.Load()

@@ -327,7 +327,7 @@ func (a *Automatic) look(now time.Time) issuance.View {
 	a.view.NewNames = a.settings.NewNames
 	a.view.Orders = func(node, name string) bool {
 		scope, reported := scopes[node]
-		if a.orderURL(names, name) != "" { // only nodes that say so order names on demand, because older nodes do not
+		if a.orderURL(names, name) != "" { // only nodes whose table has tls_ask order names on demand
 			return (scope.OnDemand && !scope.HasFile(name)) || scope.Includes(name, nil)
 		}
 		return !reported || scope.Includes(name, names.words[name])

@@ -137,8 +137,8 @@ func (a *Automatic) recordsChanged() {
 	loop.Wake(a.wake)
 }
 
-// opensAccountInstead reports whether this node makes the account key because the responsible node has not. An older node
-// makes no key while all names are on demand.
+// opensAccountInstead reports whether this node makes the account key because the responsible node has not. A node makes
+// no key while it has no names to order, and does not order on demand.
 func (a *Automatic) opensAccountInstead() bool {
 	view := a.lastView()
 	scopes := a.store.Scopes()

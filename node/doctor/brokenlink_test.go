@@ -16,7 +16,7 @@ func TestPacketsOfAThirdNodeDoNotCountForABrokenLink(t *testing.T) {
 	}
 	member(r, "eu-1", "us-1").Reached = false
 	var findings string
-	for _, check := range doctor.Diagnose(r).Checks {
+	for _, check := range diagnose(r).Checks {
 		for _, f := range check.Findings {
 			findings += f.What + "\n"
 		}

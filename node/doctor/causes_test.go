@@ -16,7 +16,7 @@ import (
 // wantIncidents checks the incidents in their order. Each is given as its state and a part of its text.
 func wantIncidents(t *testing.T, s doctor.Survey, want ...[2]string) []api.Incident {
 	t.Helper()
-	got := doctor.Diagnose(s).Incidents
+	got := diagnose(s).Incidents
 	matches := func(incident api.Incident, want [2]string) bool {
 		return incident.State == want[0] && strings.Contains(incident.What, want[1]) && incident.Next != ""
 	}
@@ -72,7 +72,7 @@ func TestALostRegionIsOneIncident(t *testing.T) {
 	if len(lost.Parts) != 31 || lost.Parts[0].Code != "node_failed" {
 		t.Errorf("got the parts %+v, want the node and then 30 services", lost.Parts)
 	}
-	if d := doctor.Diagnose(r); d.OK || len(d.Checks[1].Findings) != 21 {
+	if d := diagnose(r); d.OK || len(d.Checks[1].Findings) != 21 {
 		t.Errorf("the check has lost its findings: %+v", d.Checks[1])
 	}
 
@@ -113,7 +113,7 @@ func TestAnIncidentNamesItsRegionWhileTheOtherRegionsDoNotRespond(t *testing.T) 
 	r.Answers = r.Answers[:2]
 	r.Silent = []doctor.Unreachable{{Name: "us-1", Region: "us", Reason: "timeout"}}
 	addFailures(&r.Answers[0], "checkout", "500", time.Minute)
-	if got := doctor.Diagnose(r).Incidents[0].What; !strings.HasSuffix(got, "requests/s fail in eu") {
+	if got := diagnose(r).Incidents[0].What; !strings.HasSuffix(got, "requests/s fail in eu") {
 		t.Errorf("got %q, want it to name the region", got)
 	}
 }
@@ -241,7 +241,7 @@ func TestAStrayErrorKeepsTheNoteOnAPastOutage(t *testing.T) {
 	a.Clock = r.Now
 	a.Past = rememberedOutage()
 	a.Errors = []doctor.Failure{{Route: "shop", Upstream: "shop", Error: "500", Count: 1, Last: r.Now}}
-	if notes := doctor.Diagnose(r).Checks[4].Notes; !strings.Contains(fmt.Sprint(notes), "900 requests failed") {
+	if notes := diagnose(r).Checks[4].Notes; !strings.Contains(fmt.Sprint(notes), "900 requests failed") {
 		t.Errorf("got the notes %+v, want the outage among them", notes)
 	}
 }
@@ -324,7 +324,7 @@ func TestADenyListIsAProblemOnlyIfItRejectsMostClients(t *testing.T) {
 		m.pass(30 * time.Second)
 		s := m.survey()
 		s.Answers[0].Trends[0].Changes[0].Blocked = tt.blocked
-		d := doctor.Diagnose(s)
+		d := diagnose(s)
 		if advisesUndo := strings.Contains(fmt.Sprint(d.Checks), "undo"); d.OK == tt.isProblem || advisesUndo != tt.isProblem {
 			t.Errorf("%s: got %+v", name, d.Checks[0])
 		}

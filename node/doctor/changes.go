@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/oldernodes"
 	"github.com/meshgw/meshgw/internal/telemetry/trend"
 )
 
@@ -37,7 +36,7 @@ func (r Survey) harmfulChanges(routes []*routeShares) (findings, notes []api.Fin
 			findings = append(findings, r.harmFinding(harmed[key]))
 		}
 	}
-	return r.addOlderBlames(findings, routes), notes
+	return findings, notes
 }
 
 // harmFinding describes what one change has done to the route with the most harmed requests, and names the other routes.
@@ -105,37 +104,6 @@ func (r Survey) harmFinding(routes []*routeShares) api.Finding {
 		Next:     next,
 		Requests: filter.Query().Encode(),
 	}
-}
-
-// addOlderBlames adds the changes that nodes of older releases blame. Those nodes blame a change for three errors, so
-// the route's share must confirm them.
-func (r Survey) addOlderBlames(all []api.Finding, routes []*routeShares) []api.Finding {
-	for _, a := range r.Answers {
-		b := a.Routes.Blamed
-		if b == nil || a.Trends != nil || oldernodes.BlamesFirstVersion(b.Undo) {
-			continue
-		}
-		isConfirmed := slices.ContainsFunc(routes, func(route *routeShares) bool {
-			_, isFailing := route.Failing()
-			return route.Name == b.Route && isFailing
-		})
-		i := slices.IndexFunc(all, func(f api.Finding) bool { return f.Change == b.Version })
-		switch {
-		case i >= 0 && !slices.Contains(all[i].Nodes, a.Node):
-			all[i].Nodes = append(all[i].Nodes, a.Node)
-		case i < 0 && isConfirmed:
-			all = append(all, api.Finding{
-				Code:   api.FindingHarmfulChange,
-				What:   b.Text(a.Clock),
-				Change: b.Version,
-				Routes: []string{b.Route},
-				Nodes:  []string{a.Node},
-				Since:  r.Now.Add(-max(0, a.Clock.Sub(b.Since))),
-				Next:   b.Undo,
-			})
-		}
-	}
-	return all
 }
 
 // isBrokenByChange reports whether a finding about an upstream only shows the effect of a change that has its own

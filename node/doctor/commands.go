@@ -111,7 +111,7 @@ func replaceTable(node string) string {
 	return showHistory + " # revert it with meshgw routes rollback, or try it again on " + node + " with meshgw routes retry"
 }
 
-// restart returns the command that restarts a node; how is empty for nodes of older releases.
+// restart returns the command that restarts a node. If how is empty, it assumes systemd.
 func restart(node, how string) string {
 	next := onNode(node, cmp.Or(how, "systemctl restart meshgw"))
 	if strings.HasPrefix(how, "kill ") {

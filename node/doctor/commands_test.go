@@ -61,7 +61,7 @@ func TestWhatClientsChoseIsOneWordOfACommand(t *testing.T) {
 	} {
 		r := well()
 		r.Answers[0].Errors = []doctor.Failure{{Route: "r", Error: "500", Count: 5, Last: now, RequestID: id}}
-		if got := doctor.Diagnose(r).Checks[4].Findings[0].Next; got != want {
+		if got := diagnose(r).Checks[4].Findings[0].Next; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

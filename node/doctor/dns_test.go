@@ -30,7 +30,7 @@ func TestProblemsOfTheDNSZoneAreFound(t *testing.T) {
 		slices.Reverse(r.Answers[0].DNS.NameServers) // their order has no meaning
 		change(r.Answers[0].DNS, r.Answers[1].DNS, r.Answers[2].DNS)
 		var found string
-		for _, check := range doctor.Diagnose(r).Checks {
+		for _, check := range diagnose(r).Checks {
 			for _, f := range check.Findings {
 				found += f.What + "\n"
 			}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/oldernodes"
 )
 
 // Survey has the reports of all nodes, as one node collected them. It has many methods: one for
@@ -19,7 +18,7 @@ type Survey struct {
 	Answers []NodeReport
 	Silent  []Unreachable
 
-	// Unsupported has the live nodes that are too old for this mesh. They are neither in Answers nor in Silent.
+	// Unsupported has the members that are too old for this mesh. They are neither in Answers nor in Silent.
 	Unsupported []UnsupportedNode
 }
 
@@ -48,9 +47,6 @@ type Unreachable struct {
 // Diagnose runs all checks.
 func Diagnose(r Survey) api.Diagnosis {
 	slices.SortFunc(r.Answers, func(a, b NodeReport) int { return cmp.Compare(a.Node, b.Node) })
-	for _, a := range r.Answers {
-		oldernodes.AddCodes(a.Routes.Pending, a.Drift.Nodes)
-	}
 	shares := r.collectShares()
 	d := api.Diagnosis{
 		Node:       r.Node,

@@ -60,26 +60,26 @@ func member(r doctor.Survey, a, b string) *doctor.Member {
 
 func TestTheCommandForPendingRoutesMendsThem(t *testing.T) {
 	older := well()
-	older.Answers[1].Routes.Pending = []api.Pending{{Kind: "setting", Name: "trial", Reason: "unknown kind of object"}}
-	if found := doctor.Diagnose(older).Checks[0].Findings; len(found) > 0 {
+	older.Answers[1].Routes.Pending = []api.Pending{{Kind: "setting", Name: "trial", Code: api.PendingHeldBack, Reason: "unknown kind of object"}}
+	if found := diagnose(older).Checks[0].Findings; len(found) > 0 {
 		t.Errorf("a setting that an older release does not know: %+v", found)
 	}
 	for _, test := range []struct {
 		pending api.Pending
 		next    string
 	}{
-		{api.Pending{Kind: "file", Name: "my routes.yaml", Reason: "my routes.yaml:3:1: unknown key \"rutes\""}, "meshgw routes validate 'my routes.yaml' # on eu-2"},
-		{api.Pending{Kind: "file", Name: "r.yaml", Reason: "the mesh already had routes, and the file differs in: route a. `meshgw routes diff r.yaml` shows the difference"}, "meshgw routes diff r.yaml # on eu-2"},
-		{api.Pending{Kind: "file", Name: "r.yaml", Reason: "route/a: removed from the file but not deleted, because the file has no empty list"}, "meshgw routes diff r.yaml --prune # on eu-2"},
-		{api.Pending{Kind: "file", Name: "r.yaml", Reason: "the change waits until all nodes can serve it: a: tls.ca: no such file"}, "meshgw routes diff r.yaml # on eu-2"},
-		{api.Pending{Kind: "file", Name: "r.yaml", Reason: "the change was tried and taken back: trial 3@a: more requests fail"}, "meshgw routes trial show"},
-		{api.Pending{Kind: "route", Name: "a", Reason: "no node has a listener htps"}, "meshgw routes get # save it, correct the listeners of the route, then: meshgw routes apply FILE"},
-		{api.Pending{Kind: "route", Name: "a", Reason: "no upstream b"}, "meshgw routes history"},
-		{api.Pending{Kind: "version", Name: "3@a", Reason: "this node crashed"}, "meshgw routes history # revert it with meshgw routes rollback, or try it again on eu-2 with meshgw routes retry"},
+		{api.Pending{Kind: "file", Name: "my routes.yaml", Code: api.PendingFileInvalid, Reason: "my routes.yaml:3:1: unknown key \"rutes\""}, "meshgw routes validate 'my routes.yaml' # on eu-2"},
+		{api.Pending{Kind: "file", Name: "r.yaml", Code: api.PendingFileDiffers, Reason: "the mesh already had routes, and the file differs in: route a. `meshgw routes diff r.yaml` shows the difference"}, "meshgw routes diff r.yaml # on eu-2"},
+		{api.Pending{Kind: "file", Name: "r.yaml", Code: api.PendingNotDeleted, Reason: "route/a: removed from the file but not deleted, because the file has no empty list"}, "meshgw routes diff r.yaml --prune # on eu-2"},
+		{api.Pending{Kind: "file", Name: "r.yaml", Code: api.PendingAwaitsNodes, Reason: "the change waits until all nodes can serve it: a: tls.ca: no such file"}, "meshgw routes diff r.yaml # on eu-2"},
+		{api.Pending{Kind: "file", Name: "r.yaml", Code: api.PendingOnTrial, Reason: "the change was tried and taken back: trial 3@a: more requests fail"}, "meshgw routes trial show"},
+		{api.Pending{Kind: "route", Name: "a", Code: api.PendingNoListener, Reason: "no node has a listener htps"}, "meshgw routes get # save it, correct the listeners of the route, then: meshgw routes apply FILE"},
+		{api.Pending{Kind: "route", Name: "a", Code: api.PendingHeldBack, Reason: "no upstream b"}, "meshgw routes history"},
+		{api.Pending{Kind: "version", Name: "3@a", Code: api.PendingSetAside, Reason: "this node crashed"}, "meshgw routes history # revert it with meshgw routes rollback, or try it again on eu-2 with meshgw routes retry"},
 	} {
 		r := well()
 		r.Answers[1].Routes.Pending = []api.Pending{test.pending}
-		found := doctor.Diagnose(r).Checks[0].Findings
+		found := diagnose(r).Checks[0].Findings
 		if len(found) != 1 || found[0].Next != test.next {
 			t.Errorf("%+v: got %+v", test.pending, found)
 		}
@@ -87,7 +87,7 @@ func TestTheCommandForPendingRoutesMendsThem(t *testing.T) {
 }
 
 func TestAWellMeshHasSevenLinesAndNoFinding(t *testing.T) {
-	d := doctor.Diagnose(well())
+	d := diagnose(well())
 	var names []string
 	for _, c := range d.Checks {
 		names = append(names, c.Name)
@@ -101,7 +101,7 @@ func TestAWellMeshHasSevenLinesAndNoFinding(t *testing.T) {
 }
 
 func TestAMeshOfNobodyIsJudged(t *testing.T) {
-	if d := doctor.Diagnose(doctor.Survey{Node: "a", Now: now}); len(d.Checks) != 7 || d.Nodes == nil || d.Unanswered == nil {
+	if d := diagnose(doctor.Survey{Node: "a", Now: now}); len(d.Checks) != 7 || d.Nodes == nil || d.Unanswered == nil {
 		t.Errorf("%+v", d)
 	}
 }
@@ -128,7 +128,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 	}{
 		"a table that was set aside": {
 			func(r *doctor.Survey) {
-				drift(api.DriftNode{Name: "eu-2", RoutesVersion: 11, RoutesDigest: "ff", VersionsBehind: 1, Reason: "it crashed", Since: ago(time.Minute)})(r)
+				drift(api.DriftNode{Name: "eu-2", RoutesVersion: 11, RoutesDigest: "ff", VersionsBehind: 1, Code: api.PendingSetAside, Reason: "it crashed", Since: ago(time.Minute)})(r)
 				r.Answers[1].Routes.Pending = []api.Pending{{Kind: "version", Name: "12@eu-1", Reason: "it crashed"}}
 			},
 			"routes",
@@ -136,13 +136,13 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 			"eu-2", "meshgw routes history # revert it with meshgw routes rollback, or try it again on eu-2 with meshgw routes retry",
 		},
 		"two versions behind": {
-			drift(api.DriftNode{Name: "eu-2", RoutesVersion: 10, RoutesDigest: "ff", VersionsBehind: 2, Reason: "not received yet", Since: ago(time.Second)}),
+			drift(api.DriftNode{Name: "eu-2", RoutesVersion: 10, RoutesDigest: "ff", VersionsBehind: 2, Code: api.DriftNotReceived, Reason: "not received yet", Since: ago(time.Second)}),
 			"routes",
 			[]string{"eu-2 is on version 10 ff, 2 versions behind: not received yet"},
 			"eu-2", "meshgw status --drift",
 		},
 		"one version behind for a minute": {
-			drift(api.DriftNode{Name: "eu-2", RoutesVersion: 11, RoutesDigest: "ff", VersionsBehind: 1, Reason: "not received yet", Since: ago(time.Minute)}),
+			drift(api.DriftNode{Name: "eu-2", RoutesVersion: 11, RoutesDigest: "ff", VersionsBehind: 1, Code: api.DriftNotReceived, Reason: "not received yet", Since: ago(time.Minute)}),
 			"routes",
 			[]string{"1 version behind"},
 			"eu-2", "meshgw status --drift",
@@ -547,7 +547,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := well()
 			test.harm(&r)
-			d := doctor.Diagnose(r)
+			d := diagnose(r)
 			if d.OK {
 				t.Fatal("nothing is found")
 			}
@@ -577,11 +577,11 @@ func TestWhatMendsItselfOrIsChanceIsNoFinding(t *testing.T) {
 	for name, harm := range map[string]func(*doctor.Survey){
 		"one version behind for a moment": func(r *doctor.Survey) {
 			r.Answers[1].Routes = api.RoutesStatus{Version: 11, Digest: "ff"}
-			r.Answers[0].Drift.Nodes = []api.DriftNode{{Name: "eu-2", RoutesVersion: 11, RoutesDigest: "ff", VersionsBehind: 1, Reason: "not received yet", Since: now.Add(-time.Second)}}
+			r.Answers[0].Drift.Nodes = []api.DriftNode{{Name: "eu-2", RoutesVersion: 11, RoutesDigest: "ff", VersionsBehind: 1, Code: api.DriftNotReceived, Reason: "not received yet", Since: now.Add(-time.Second)}}
 		},
 		"one that nobody has heard of yet": func(r *doctor.Survey) { r.Answers[1].Routes = api.RoutesStatus{Version: 11, Digest: "ff"} },
 		"drift that is over by now": func(r *doctor.Survey) {
-			r.Answers[0].Drift.Nodes = []api.DriftNode{{Name: "eu-2", RoutesVersion: 2, RoutesDigest: "ff", VersionsBehind: 10, Reason: "not received yet"}}
+			r.Answers[0].Drift.Nodes = []api.DriftNode{{Name: "eu-2", RoutesVersion: 2, RoutesDigest: "ff", VersionsBehind: 10, Code: api.DriftNotReceived, Reason: "not received yet"}}
 		},
 		"a slow answer with a clock that is right": func(r *doctor.Survey) {
 			r.Answers[1].Clock, r.Answers[1].Answered = now.Add(1400*time.Millisecond), now.Add(2*time.Second)
@@ -633,7 +633,7 @@ func TestWhatMendsItselfOrIsChanceIsNoFinding(t *testing.T) {
 	} {
 		r := well()
 		harm(&r)
-		for _, c := range doctor.Diagnose(r).Checks {
+		for _, c := range diagnose(r).Checks {
 			if !c.OK {
 				t.Errorf("%s: %s finds %+v", name, c.Name, c.Findings)
 			}
@@ -645,7 +645,7 @@ func TestAFullNodeIsFoundByWhatItToldBefore(t *testing.T) {
 	r := well()
 	r.Answers = r.Answers[:2]
 	r.Silent = []doctor.Unreachable{{Name: "us-1", Status: api.MemberAlive, Reason: "reset", Descriptors: 1}}
-	load := doctor.Diagnose(r).Checks[3]
+	load := diagnose(r).Checks[3]
 	if load.OK || !strings.Contains(load.Findings[0].What, "us-1: 100 % of its file descriptors") {
 		t.Errorf("%+v", load)
 	}
@@ -654,7 +654,7 @@ func TestAFullNodeIsFoundByWhatItToldBefore(t *testing.T) {
 func TestANodeThatAnyOtherReachesIsNotAstray(t *testing.T) {
 	r := well()
 	r.Answers[0].Strays = []doctor.Stray{{Name: "us-1", Address: "10.0.0.9:7946", From: "10.0.0.9"}}
-	if d := doctor.Diagnose(r); !d.OK {
+	if d := diagnose(r); !d.OK {
 		t.Errorf("got %+v", d.Checks)
 	}
 }
@@ -669,7 +669,7 @@ func TestADeadUpstreamIsOneFinding(t *testing.T) {
 		f.Errors = []doctor.Failure{{Route: "orders", Upstream: "orders", Error: "no_healthy_upstream", Count: 50, Last: now, RequestID: "x"}}
 		f.Traffic[0].Errors = 1
 	}
-	d, found := doctor.Diagnose(r), 0
+	d, found := diagnose(r), 0
 	for _, c := range d.Checks {
 		found += len(c.Findings)
 	}
@@ -683,7 +683,7 @@ func TestAHealthCheckIsSuggestedOnce(t *testing.T) {
 	for i := range r.Answers {
 		r.Answers[i].Upstreams[0].Unchecked = true
 	}
-	d := doctor.Diagnose(r)
+	d := diagnose(r)
 	if notes := d.Checks[1].Notes; !d.OK || len(notes) != 1 || !strings.HasPrefix(notes[0].What, "orders has several endpoints and no health check") {
 		t.Errorf("%+v", d.Checks[1])
 	}
@@ -692,7 +692,7 @@ func TestAHealthCheckIsSuggestedOnce(t *testing.T) {
 func TestNotesAreNoFindings(t *testing.T) {
 	r := well()
 	r.Answers[0].Upstreams[0].Alone, r.Answers[1].Build, r.Answers[2].OpenRPC = "it has one endpoint", "v2", true
-	d := doctor.Diagnose(r)
+	d := diagnose(r)
 	if !d.OK || len(d.Checks[1].Notes) != 1 || len(d.Checks[2].Notes) != 2 || len(d.Checks[5].Notes) != 1 {
 		t.Errorf("%+v", d.Checks)
 	}
@@ -703,7 +703,7 @@ func TestAFloodOfFindingsIsCut(t *testing.T) {
 	for i := range 1000 {
 		r.Answers[0].Errors = append(r.Answers[0].Errors, doctor.Failure{Route: fmt.Sprint(i), Upstream: fmt.Sprint(i), Error: "500", Count: 5, Last: now, RequestID: "x"})
 	}
-	found := doctor.Diagnose(r).Checks[4].Findings
+	found := diagnose(r).Checks[4].Findings
 	if len(found) != 21 || found[20].What != "and 980 more" {
 		t.Errorf("%d findings, the last %+v", len(found), found[len(found)-1])
 	}
@@ -713,7 +713,7 @@ func TestATrialIsNotedWithNodesThatHaveNoPartInIt(t *testing.T) {
 	r := well()
 	r.Answers[1].Routes.Trial = &api.Trial{ID: "7@eu-1", Share: .05, Nodes: []api.TrialNode{{Node: "eu-1", Holds: true}, {Node: "us-1", Reason: "older release"}}}
 	r.Answers[1].Errors = []doctor.Failure{{Route: "orders", Upstream: "orders", Error: "connect_failure", Count: 3, Last: now, RequestID: "x", OnTrial: true}}
-	d := doctor.Diagnose(r)
+	d := diagnose(r)
 	var noted []string
 	for _, f := range slices.Concat(d.Checks[0].Notes, d.Checks[4].Notes) {
 		noted = append(noted, f.What)
@@ -729,12 +729,12 @@ func TestATrialIsNotedWithNodesThatHaveNoPartInIt(t *testing.T) {
 
 func TestALagCountsFromItsEarliestReport(t *testing.T) {
 	report := func(node string, since time.Time) doctor.NodeReport {
-		lag := api.DriftNode{Name: "c", RoutesVersion: 1, VersionsBehind: 1, Reason: "not received yet", Since: since}
+		lag := api.DriftNode{Name: "c", RoutesVersion: 1, VersionsBehind: 1, Code: api.DriftNotReceived, Reason: "not received yet", Since: since}
 		return doctor.NodeReport{Facts: doctor.Facts{Node: node, Routes: api.RoutesStatus{Version: 2}, Drift: api.Drift{Nodes: []api.DriftNode{lag}}}}
 	}
 	earliest := now.Add(-time.Minute)
 	for _, asked := range []string{"a", "b"} {
-		d := doctor.Diagnose(doctor.Survey{Node: asked, Now: now, Answers: []doctor.NodeReport{report("a", earliest), report("b", now)}})
+		d := diagnose(doctor.Survey{Node: asked, Now: now, Answers: []doctor.NodeReport{report("a", earliest), report("b", now)}})
 		if got := d.Checks[0].Findings; len(got) != 1 || !got[0].Since.Equal(earliest) {
 			t.Errorf("asked at %s: got %+v, want one finding since %v", asked, got, earliest)
 		}
@@ -744,7 +744,7 @@ func TestALagCountsFromItsEarliestReport(t *testing.T) {
 func TestFailuresOfReusedConnectionsNameTheKey(t *testing.T) {
 	r := well()
 	r.Answers[1].Upstreams[0].ReuseFailsSince = r.Now.Add(-time.Minute)
-	found := doctor.Diagnose(r).Checks[1].Findings
+	found := diagnose(r).Checks[1].Findings
 	if len(found) != 1 || !strings.HasPrefix(found[0].What, "orders: ") || !strings.Contains(found[0].What, "keepalive.enabled") {
 		t.Errorf("got %+v", found)
 	}

@@ -39,7 +39,7 @@ func TestAProblemOfAnEnrolledNodeHasOneFindingWithFittingAdvice(t *testing.T) {
 		r.Answers[0].Enrolled = true
 		test.harm(&r.Answers[0])
 		var found []api.Finding
-		for _, check := range doctor.Diagnose(r).Checks {
+		for _, check := range diagnose(r).Checks {
 			found = append(found, check.Findings...)
 		}
 		if len(found) != 1 || !strings.Contains(found[0].What, test.what) || !strings.HasPrefix(found[0].Next, test.next) {

@@ -33,13 +33,11 @@ type Facts struct {
 	TenantClashes []string `json:"tenant_clashes,omitempty"`
 	// UnservedTenants describes the routes that must respond with 503 to tenants that they admit.
 	UnservedTenants []string `json:"unserved_tenants,omitempty"`
-	// IgnoringPlacements names the members that ignore cells and regions, if any tenant has either.
-	IgnoringPlacements []string `json:"ignoring_placements,omitempty"`
 
 	// For the check "upstreams".
 	Upstreams []Upstream `json:"upstreams"`
 
-	// These counts include the upstreams for which the list has no room. Older nodes do not send them.
+	// These counts include the upstreams for which the list has no room.
 	UpstreamCount int `json:"upstream_count,omitempty"`
 	EndpointCount int `json:"endpoint_count,omitempty"`
 
@@ -48,7 +46,7 @@ type Facts struct {
 	// For the check "members".
 	Members  []Member `json:"members"` // without the node itself
 	Isolated bool     `json:"isolated"`
-	// RPC is where the node serves Serf RPC. It is empty if the node does not serve it, or runs an older release.
+	// RPC is where the node serves Serf RPC. It is empty if the node does not serve it.
 	RPC    string  `json:"rpc,omitempty"`
 	Strays []Stray `json:"strays,omitempty"`
 	DNS    *DNS    `json:"dns,omitempty"` // nil if the node has no DNS settings
@@ -75,7 +73,7 @@ type Facts struct {
 	OpenRPC      bool              `json:"open_rpc"`             // gossip is encrypted, but Serf RPC has no auth key
 
 	// ListenerCertificates has the fingerprints of the HTTPS certificates, by their listener in the route table. The
-	// certificates in the node's settings have the empty name. Older nodes do not send it.
+	// certificates in the node's settings have the empty name.
 	ListenerCertificates map[string][]string `json:"listener_certificates,omitempty"`
 
 	Enrolled     bool   `json:"enrolled,omitempty"`      // the node was set up by init or join, and renews its mesh certificate
@@ -89,7 +87,7 @@ type Facts struct {
 	// For the check "traffic".
 	Traffic []Traffic `json:"traffic"`
 
-	// For the checks "routes", "errors" and "traffic". It is nil only if the node is of an older release.
+	// For the checks "routes", "errors" and "traffic".
 	Trends []trend.Route `json:"trends"`
 }
 
@@ -197,7 +195,7 @@ type Certificate struct {
 type Traffic struct {
 	Route string        `json:"route"`
 	Age   time.Duration `json:"age"` // length of the baseline
-	// Busy is how long the baseline had requests, or zero if that is unknown. See telemetry.History.
+	// Busy is how long the baseline had requests. See telemetry.History.
 	Busy        time.Duration `json:"busy,omitempty"`
 	Rate        float64       `json:"rate"`
 	UsualRate   float64       `json:"usual_rate"`

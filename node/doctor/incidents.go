@@ -230,7 +230,7 @@ func withStatus(status string) string {
 func commonestStatus(routes []*routeShares) (commonest string) {
 	counts := map[string]uint64{}
 	for _, route := range routes {
-		// A node of an older release reports only its records.
+		// A few failures make no outage, so only their records have a status.
 		counts[cmp.Or(route.Outage.Status, commonestFailure(route).Error)] += route.Period[trend.Failed]
 	}
 	delete(counts, "")

@@ -306,7 +306,7 @@ func TestIntendedAndUnexplainedRejectionsAreNotes(t *testing.T) {
 		m, r := steadyRoute()
 		harm(m, r)
 		m.pass(30 * time.Second)
-		if d := doctor.Diagnose(m.survey()); !d.OK || !strings.Contains(fmt.Sprint(d.Checks), want) {
+		if d := diagnose(m.survey()); !d.OK || !strings.Contains(fmt.Sprint(d.Checks), want) {
 			t.Errorf("got %+v, want only a note with %q", d.Checks, want)
 		}
 	}
@@ -329,18 +329,6 @@ func TestAFailingEndpointIsNamedOnce(t *testing.T) {
 	}
 }
 
-func TestAFewErrorsOfAnOlderNodeAreNoProblem(t *testing.T) {
-	r := well()
-	a := &r.Answers[0]
-	a.Started = a.Clock.Add(-time.Second)
-	a.Errors = []doctor.Failure{{Route: "orders", Upstream: "orders", Error: "500", Count: 12, Last: a.Clock, RequestID: "x"}}
-	a.Routes.Blamed = &api.Blame{Version: "12@eu-1", Route: "orders", Failed: 12, Undo: "meshgw routes undo 12@eu-1"}
-	a.Past = []doctor.Past{{Check: api.CheckErrors, What: "1 request failed with 502 on route shop", Nodes: []string{a.Node}, Last: now.Add(-time.Minute)}}
-	if found := problemsOf(r); len(found) != 0 {
-		t.Errorf("got the problems %+v", found)
-	}
-}
-
 func TestAChangeOfVolumeIsANote(t *testing.T) {
 	for want, change := range map[string]func(*doctor.Survey){
 		"route orders: 1000.0 requests/s, 3.5 times the usual 285.0": func(r *doctor.Survey) { r.Answers[0].Traffic[0].Rate = 800 },
@@ -356,7 +344,7 @@ func TestAChangeOfVolumeIsANote(t *testing.T) {
 	} {
 		r := well()
 		change(&r)
-		d := doctor.Diagnose(r)
+		d := diagnose(r)
 		if notes := d.Checks[6].Notes; !d.OK || len(notes) != 1 || !strings.HasPrefix(notes[0].What, want) {
 			t.Errorf("got %+v, want only the note %q", d.Checks[6], want)
 		}

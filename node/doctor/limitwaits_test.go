@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/internal/telemetry/limitwaits"
-	"github.com/meshgw/meshgw/node/doctor"
 )
 
 func TestALimitThatOftenMakesRequestsWaitIsNotedWithItsCure(t *testing.T) {
@@ -16,7 +15,7 @@ func TestALimitThatOftenMakesRequestsWaitIsNotedWithItsCure(t *testing.T) {
 	r.Answers[0].LimitWaits = []limitwaits.Frequent{logins}
 	r.Answers[2].LimitWaits = []limitwaits.Frequent{logins, {Limit: "daily", IsLongQuota: true, Recent: recent}}
 
-	load := doctor.Diagnose(r).Checks[3]
+	load := diagnose(r).Checks[3]
 	if !load.OK || len(load.Notes) != 2 {
 		t.Fatalf("got %+v, want only two notes", load)
 	}
@@ -31,7 +30,7 @@ func TestALimitThatOftenMakesRequestsWaitIsNotedWithItsCure(t *testing.T) {
 	for i := range r.Answers {
 		r.Answers[i].Region = "eu"
 	}
-	for _, note := range doctor.Diagnose(r).Checks[3].Notes {
+	for _, note := range diagnose(r).Checks[3].Notes {
 		t.Errorf("got %q in a mesh of one region", note.What)
 	}
 }

@@ -3,8 +3,6 @@ package doctor_test
 import (
 	"slices"
 	"testing"
-
-	"github.com/meshgw/meshgw/node/doctor"
 )
 
 func TestACertificateIsComparedAmongTheNodesThatOpenItsListener(t *testing.T) {
@@ -49,7 +47,7 @@ func TestACertificateIsComparedAmongTheNodesThatOpenItsListener(t *testing.T) {
 				}
 			}
 			var got []string
-			for _, check := range doctor.Diagnose(r).Checks {
+			for _, check := range diagnose(r).Checks {
 				for _, finding := range check.Findings {
 					got = append(got, finding.What)
 				}

@@ -27,7 +27,7 @@ func threshold(what string) float64 {
 func (r Survey) load() api.Check {
 	c := api.Check{Name: api.CheckLoad}
 	var cpu float64
-	budget := -1.0 // the largest share; nodes of older versions report no budget
+	budget := -1.0 // the largest share; negative if no node reports a budget
 	type resource struct{ what, of string }
 	var full groups[resource]
 	worst := map[resource]Use{}

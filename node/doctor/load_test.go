@@ -13,7 +13,7 @@ func TestWhatManyNodesLackIsOneFinding(t *testing.T) {
 	for i := range r.Answers {
 		r.Answers[i].Uses = []doctor.Use{{What: doctor.CPU, Used: .85 + float64(i)/20, Limit: 1}, {What: doctor.UpstreamBusy, Of: "http://10.0.0.1", Used: 512, Limit: 512}}
 	}
-	load := doctor.Diagnose(r).Checks[3]
+	load := diagnose(r).Checks[3]
 	want := []string{
 		"eu-1, eu-2, us-1: up to 95 % of the CPU is in use",
 		"eu-1, eu-2, us-1: all 512 connections to http://10.0.0.1 are in use",
@@ -32,7 +32,7 @@ func TestUsersThatAreNotRememberedAreReported(t *testing.T) {
 	for used, want := range map[float64]int{199_999: 0, 200_000: 1} {
 		r := well()
 		r.Answers[0].Uses = []doctor.Use{{What: doctor.LimitUsers, Used: used, Limit: 200_000}}
-		if load := doctor.Diagnose(r).Checks[3]; len(load.Findings) != want {
+		if load := diagnose(r).Checks[3]; len(load.Findings) != want {
 			t.Errorf("%v users: got %+v", used, load.Findings)
 		}
 	}
@@ -44,7 +44,7 @@ func TestAnOverloadedNodeIsOneFinding(t *testing.T) {
 	a.Shedding, a.Uses = true, []doctor.Use{{What: doctor.CPU, Used: .97, Limit: 1}}
 	a.Errors = []doctor.Failure{{Error: "overloaded", Count: 900, Last: a.Clock, RequestID: "x"}}
 	var found []string
-	for _, c := range doctor.Diagnose(r).Checks {
+	for _, c := range diagnose(r).Checks {
 		for _, f := range c.Findings {
 			found = append(found, f.What)
 		}
@@ -60,7 +60,7 @@ func TestANodeThatRespondsIsBusyNotDead(t *testing.T) {
 		m := member(r, other, "us-1")
 		m.Status, m.Reached = api.MemberFailed, false
 	}
-	members := doctor.Diagnose(r).Checks[2]
+	members := diagnose(r).Checks[2]
 	if len(members.Findings) != 1 || !strings.Contains(members.Findings[0].What, "us-1 responds, but too slowly for gossip:") {
 		t.Errorf("got %+v", members.Findings)
 	}
@@ -69,11 +69,11 @@ func TestANodeThatRespondsIsBusyNotDead(t *testing.T) {
 func TestTheMemoryBudgetIsShownAndReportedFromHalf(t *testing.T) {
 	r := well()
 	r.Answers[0].Uses = []doctor.Use{{What: doctor.MemoryBudget, Used: 20 << 20, Limit: 100 << 20}}
-	if load := doctor.Diagnose(r).Checks[3]; len(load.Findings) > 0 || !strings.HasSuffix(load.Summary, "memory budget is at 20 %") {
+	if load := diagnose(r).Checks[3]; len(load.Findings) > 0 || !strings.HasSuffix(load.Summary, "memory budget is at 20 %") {
 		t.Errorf("at 20 %%: got %+v", load)
 	}
 	r.Answers[0].Uses[0].Used = 60 << 20
-	if load := doctor.Diagnose(r).Checks[3]; len(load.Findings) != 1 || !strings.Contains(load.Findings[0].What, "60 % of the memory budget of 100 MiB") {
+	if load := diagnose(r).Checks[3]; len(load.Findings) != 1 || !strings.Contains(load.Findings[0].What, "60 % of the memory budget of 100 MiB") {
 		t.Errorf("at 60 %%: got %+v", load)
 	}
 }
@@ -86,7 +86,7 @@ func TestShortagesOfTheLimiterAreReported(t *testing.T) {
 		r := well()
 		r.Answers[0].Uses = []doctor.Use{use}
 		r.Answers[1].Uses = []doctor.Use{use}
-		got := doctor.Diagnose(r).Checks[3].Findings
+		got := diagnose(r).Checks[3].Findings
 		if len(got) != 1 || !strings.HasPrefix(got[0].What, "eu-1, eu-2: limits have recently "+want) {
 			t.Errorf("got %+v, want %q", got, want)
 		}

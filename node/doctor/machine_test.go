@@ -11,7 +11,7 @@ import (
 // allFindings returns the findings of a survey, one on each line.
 func allFindings(r doctor.Survey) string {
 	var text strings.Builder
-	for _, check := range doctor.Diagnose(r).Checks {
+	for _, check := range diagnose(r).Checks {
 		for _, f := range check.Findings {
 			text.WriteString(f.What + "\n")
 		}

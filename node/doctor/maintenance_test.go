@@ -11,7 +11,7 @@ import (
 func TestMaintenanceIsAProblemOnlyIfANodeLacksIt(t *testing.T) {
 	hosts := []string{"shop.example.com"}
 	routesCheck := func(atB []string) api.Check {
-		return doctor.Diagnose(doctor.Survey{Answers: []doctor.NodeReport{
+		return diagnose(doctor.Survey{Answers: []doctor.NodeReport{
 			{Facts: doctor.Facts{Node: "a", Maintenance: hosts}}, {Facts: doctor.Facts{Node: "b", Maintenance: atB}},
 		}}).Checks[0]
 	}
@@ -28,7 +28,7 @@ func TestAFindingGivesEachReasonOnce(t *testing.T) {
 		bad := []api.Endpoint{{URL: "http://a", State: state, Reason: reason}}
 		return doctor.NodeReport{Facts: doctor.Facts{Node: node, Upstreams: []doctor.Upstream{{Name: "u", Total: map[string]int{"": 1}, Bad: bad}}}}
 	}
-	d := doctor.Diagnose(doctor.Survey{Answers: []doctor.NodeReport{
+	d := diagnose(doctor.Survey{Answers: []doctor.NodeReport{
 		report("a", "down", "health check fails at a: refused"), report("b", "open", "breaker open at b: refused"), report("c", "down", "health check fails at c: refused"),
 	}})
 	if what := d.Checks[1].Findings[0].What; strings.Count(what, "refused") != 1 {

@@ -18,7 +18,7 @@ func remembered(looks int, harm func(r *doctor.Survey, look int)) (past []doctor
 		r.Answers = r.Answers[:1]
 		r.Answers[0].Clock = r.Now
 		harm(&r, look)
-		past = doctor.Remember(past, doctor.Diagnose(r))
+		past = doctor.Remember(past, diagnose(r))
 	}
 	return past
 }
@@ -32,7 +32,7 @@ func after(past []doctor.Past, passed time.Duration) api.Diagnosis {
 	}
 	r.Answers[0].Past = past
 	r.Answers[0].Started = now
-	return doctor.Diagnose(r)
+	return diagnose(r)
 }
 
 func TestErrorsBeforeARestartAreFoundAsIfThereWasNone(t *testing.T) {
@@ -72,7 +72,7 @@ func TestWhatLastedIsRememberedWithHowOftenItBegan(t *testing.T) {
 	r := well()
 	fails(&r)
 	r.Answers[0].Past = past
-	if c := doctor.Diagnose(r).Checks[2]; len(c.Findings) != 1 || len(c.Notes) != 0 {
+	if c := diagnose(r).Checks[2]; len(c.Findings) != 1 || len(c.Notes) != 0 {
 		t.Errorf("while it goes on: %+v", c)
 	}
 	if past := remembered(30, func(r *doctor.Survey, look int) {

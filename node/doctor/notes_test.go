@@ -15,7 +15,7 @@ func TestRepeatedNotesShareOneLine(t *testing.T) {
 		{Name: "search", Alone: "all its endpoints are in region eu"},
 	}}
 	var got []string
-	for _, c := range doctor.Diagnose(doctor.Survey{Answers: []doctor.NodeReport{{Facts: facts}}}).Checks {
+	for _, c := range diagnose(doctor.Survey{Answers: []doctor.NodeReport{{Facts: facts}}}).Checks {
 		for _, note := range c.Notes {
 			got = append(got, note.What)
 		}
@@ -37,7 +37,7 @@ func TestEndpointWithoutRegionServesInEveryRegion(t *testing.T) {
 		{Name: "users", Total: total, Bad: []api.Endpoint{{URL: "http://backup", State: "unhealthy"}}},
 	}}
 	var got []string
-	for _, c := range doctor.Diagnose(doctor.Survey{Answers: []doctor.NodeReport{{Facts: facts}}}).Checks {
+	for _, c := range diagnose(doctor.Survey{Answers: []doctor.NodeReport{{Facts: facts}}}).Checks {
 		for _, finding := range c.Findings {
 			if c.Name == api.CheckUpstreams {
 				got = append(got, finding.What)

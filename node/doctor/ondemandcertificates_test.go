@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/node/doctor"
 )
 
 func TestOnlyWhatAffectsAllCustomersIsAFinding(t *testing.T) {
@@ -28,7 +27,7 @@ func TestOnlyWhatAffectsAllCustomersIsAFinding(t *testing.T) {
 		for i := range survey.Answers {
 			survey.Answers[i].OnDemandNames = &tt.names
 		}
-		for _, check := range doctor.Diagnose(survey).Checks {
+		for _, check := range diagnose(survey).Checks {
 			if check.Name == api.CheckCertificates && (len(check.Findings) != tt.findings || len(check.Notes) != tt.notes) {
 				t.Errorf("%s: got %+v, want %d findings and %d notes", name, check, tt.findings, tt.notes)
 			}

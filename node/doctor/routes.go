@@ -40,7 +40,6 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 		r.emptyRegions(),
 		r.partialMaintenance(),
 		r.tenantClashes(),
-		r.ignoredPlacements(),
 		r.unservedTenants(),
 		r.featureProblems(),
 	)

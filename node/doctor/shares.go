@@ -25,9 +25,8 @@ type routeShares struct {
 func (r Survey) collectShares() []*routeShares {
 	routes := map[string]*routeShares{}
 	for _, a := range r.Answers {
-		trends := a.trends()
-		for i := range trends {
-			t := &trends[i]
+		for i := range a.Trends {
+			t := &a.Trends[i]
 			if routes[t.Name] == nil {
 				routes[t.Name] = &routeShares{
 					nodes:    map[trend.Kind][]string{},
@@ -119,40 +118,6 @@ func (s *routeShares) isBlamed(kind trend.Kind) bool {
 func (r Survey) byOwnClock(a NodeReport, f Failure) Failure {
 	f.Last = r.Now.Add(-max(0, a.Clock.Sub(f.Last)))
 	return f
-}
-
-// trends returns the shares that a node reports. For a node of an older release, it estimates the shares of failed
-// requests from the node's rates and its records of errors.
-func (a NodeReport) trends() []trend.Route {
-	if a.Trends != nil {
-		return a.Trends
-	}
-	routes := map[string]trend.Route{}
-	for _, f := range a.Errors {
-		if !f.OnTrial {
-			route := routes[f.Route]
-			route.TCP = f.TCP
-			route.Period.Add(trend.Tally{trend.All: uint64(f.Count), trend.Failed: uint64(f.Count)})
-			routes[f.Route] = route
-		}
-	}
-	for _, t := range a.Traffic {
-		route := routes[t.Route]
-		latest := windowSeconds * t.Rate
-		earlier := t.UsualRate * min(t.Age, Recent).Seconds()
-		route.Period[trend.All] = max(route.Period[trend.All], uint64(earlier+latest))
-		route.Minute = trend.Tally{
-			trend.All:    uint64(latest),
-			trend.Failed: min(uint64(latest*t.Errors), route.Period[trend.Failed]),
-		}
-		routes[t.Route] = route
-	}
-	var all []trend.Route
-	for name, route := range routes {
-		route.Name = name
-		all = append(all, route)
-	}
-	return all
 }
 
 // maxRouteNotes is the number of notes of one kind about routes. A large mesh always has many routes with a few errors.

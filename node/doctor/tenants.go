@@ -1,8 +1,6 @@
 package doctor
 
 import (
-	"slices"
-
 	"github.com/meshgw/meshgw/api"
 )
 
@@ -22,20 +20,4 @@ func (r Survey) unservedTenants() []api.Finding {
 	const next = showTable + " # add the upstream or the endpoint, or move the tenants with: meshgw tenant put"
 	found := grouped(r, func(a NodeReport) []string { return a.UnservedTenants })
 	return found.findings("tenants_unserved", func(gap string, _ []string) (string, string) { return gap, next })
-}
-
-// ignoredPlacements reports the members that are too old to keep tenants in their regions.
-func (r Survey) ignoredPlacements() []api.Finding {
-	older := grouped(r, func(a NodeReport) []string { return a.IgnoringPlacements }).keys
-	if len(older) == 0 {
-		return nil
-	}
-	slices.Sort(older)
-	return []api.Finding{{
-		Code: "tenant_regions_ignored",
-		What: joinSome(older) + verb(len(older), " runs", " run") + " meshgw 0.8.0 or older, which ignores " +
-			"the cells and regions of tenants, so their requests can reach any region",
-		Nodes: older,
-		Next:  showStatus + " # upgrade or remove these nodes",
-	}}
 }

@@ -87,7 +87,7 @@ func (r Survey) unusualVolumes() (all []api.Finding, judged int) {
 			p.now += windowSeconds * t.Rate
 			p.usual += windowSeconds * t.UsualRate
 			p.usualBusy += windowSeconds * t.UsualRate / busyShare(t)
-			p.hasHistory = p.hasHistory || busyTime(t) >= minBusy
+			p.hasHistory = p.hasHistory || (t.UsualRate > 0 && t.Busy >= minBusy)
 			p.isTCP = p.isTCP || t.TCP
 			routes[t.Route] = p
 			nodes[t.Route] = append(nodes[t.Route], a.Node)
@@ -127,16 +127,7 @@ func (p routeVolume) anomaly() string {
 	return ""
 }
 
-// busyTime returns how long the baseline of t had requests. Nodes of older releases report only
-// its age.
-func busyTime(t Traffic) time.Duration {
-	if t.UsualRate == 0 {
-		return 0
-	}
-	return cmp.Or(t.Busy, t.Age)
-}
-
-// busyShare returns the share of the baseline that had requests; 1 if it is unknown.
+// busyShare returns the share of the baseline that had requests; 1 if it has none.
 func busyShare(t Traffic) float64 {
 	if t.Busy == 0 || t.Age == 0 {
 		return 1

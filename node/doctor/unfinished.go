@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/oldernodes"
 )
 
 // Unfinished has operations that were started and never completed, and problems that only
@@ -222,9 +221,6 @@ func removeFiles(node string, paths []string) string {
 func (r Survey) reloadErrors() (all []api.Finding) {
 	for _, a := range r.Answers {
 		for _, why := range a.Unfinished.Unread {
-			if oldernodes.RepeatsBadSettings(why, a.Unfinished.BadSettings) {
-				continue
-			}
 			all = append(all, api.Finding{
 				Code:  "reload_failed",
 				What:  fmt.Sprintf("%s could not reload a file and keeps using its previous content: %s", a.Node, why),

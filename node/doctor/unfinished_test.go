@@ -152,7 +152,7 @@ func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
 	} {
 		r := well()
 		test.harm(&r)
-		d := doctor.Diagnose(r)
+		d := diagnose(r)
 		i := slices.IndexFunc(d.Checks, func(c api.Check) bool { return c.Name == test.check })
 		if i < 0 {
 			if !d.OK {
@@ -174,7 +174,7 @@ func TestANodeThatMissedARotationIsNotCalledDead(t *testing.T) {
 		lost.Host, lost.Status = "10.0.0.3", api.MemberFailed
 		r.Answers[i].Unfinished.Strangers = []doctor.KeyStranger{{IP: "10.0.0.3", Since: now.Add(-time.Minute)}}
 	}
-	found := doctor.Diagnose(r).Checks[2].Findings
+	found := diagnose(r).Checks[2].Findings
 	if len(found) != 1 || !strings.HasPrefix(found[0].What, "us-1 at 10.0.0.3 and eu-1, eu-2 reject each other") {
 		t.Errorf("got %+v", found)
 	}
@@ -190,7 +190,7 @@ func TestAKeyMismatchBetweenTwoOtherNodesIsFoundOnce(t *testing.T) {
 		r.Answers[i].Unfinished.Strangers = []doctor.KeyStranger{{IP: ip, Since: now.Add(-time.Minute)}}
 	}
 	var found []string
-	for _, f := range doctor.Diagnose(r).Checks[2].Findings {
+	for _, f := range diagnose(r).Checks[2].Findings {
 		if strings.Contains(f.What, "reject each other") {
 			found = append(found, f.What)
 		}
@@ -205,15 +205,15 @@ func TestAfterARestartTheDoctorSaysSinceWhenItKnows(t *testing.T) {
 	for i := range r.Answers {
 		r.Answers[i].Started = r.Answers[i].Clock.Add(-24 * time.Hour)
 	}
-	if got := doctor.Diagnose(r).Checks[4].Summary; got != "no request failed in the last 5 minutes" {
+	if got := diagnose(r).Checks[4].Summary; got != "no request failed in the last 5 minutes" {
 		t.Errorf("got %q", got)
 	}
 	r.Answers[1].Started = r.Answers[1].Clock.Add(-90 * time.Second)
-	if got := doctor.Diagnose(r).Checks[4].Summary; got != "no request failed since 11:58 UTC, when eu-2 was started" {
+	if got := diagnose(r).Checks[4].Summary; got != "no request failed since 11:58 UTC, when eu-2 was started" {
 		t.Errorf("got %q", got)
 	}
 	r.Answers[0].Errors = []doctor.Failure{{Error: "500", Count: 5, Last: r.Answers[0].Clock.Add(2 * time.Second), RequestID: "id"}}
-	if got := doctor.Diagnose(r).Checks[4].Findings[0].What; !strings.HasSuffix(got, "the last one 0s ago") {
+	if got := diagnose(r).Checks[4].Findings[0].What; !strings.HasSuffix(got, "the last one 0s ago") {
 		t.Errorf("got %q", got)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/node/doctor"
 )
 
 func TestAnEndpointIsTestedFromItsOwnRegion(t *testing.T) {
@@ -13,7 +12,7 @@ func TestAnEndpointIsTestedFromItsOwnRegion(t *testing.T) {
 	r := well()
 	r.Answers[0].Upstreams[0].Bad = []api.Endpoint{{URL: "http://10.0.0.7", Region: "us", State: "unhealthy"}}
 	var commands []string
-	for _, c := range doctor.Diagnose(r).Checks {
+	for _, c := range diagnose(r).Checks {
 		for _, f := range c.Findings {
 			commands = append(commands, f.Next)
 		}
@@ -28,7 +27,7 @@ func TestAFailingRegionIsReportedWithItsReason(t *testing.T) {
 	r := well()
 	r.Answers[0].Upstreams[0].Failing = []api.RegionShare{{Region: "eu", Failing: true, Reason: "too many requests get server errors"}}
 	var found []string
-	for _, c := range doctor.Diagnose(r).Checks {
+	for _, c := range diagnose(r).Checks {
 		for _, f := range c.Findings {
 			found = append(found, f.What)
 		}
@@ -45,7 +44,7 @@ func TestRejectedRequestsAreReportedWithTheRegionsThatAreFull(t *testing.T) {
 	r.Answers[0].Upstreams[0].Refused = 0.6
 	r.Answers[0].Upstreams[0].Full = []string{"us"}
 	var found []string
-	for _, c := range doctor.Diagnose(r).Checks {
+	for _, c := range diagnose(r).Checks {
 		for _, f := range c.Findings {
 			found = append(found, f.What)
 		}

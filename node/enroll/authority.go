@@ -74,9 +74,8 @@ func (a authority) checkStarted(now time.Time) error {
 }
 
 // checkClock returns an error if two clocks differ so much that the nodes could reject each other's certificates.
-// A zero time, which a node of release 0.4.0 sends, passes.
 func checkClock(own, other time.Time) error {
-	if skew := own.Sub(other).Abs(); !other.IsZero() && skew > clockSlack/2 {
+	if skew := own.Sub(other).Abs(); skew > clockSlack/2 {
 		return fmt.Errorf(
 			"the clocks differ by %s, so certificates would be rejected: correct the wrong clock and run the command again",
 			skew.Round(time.Minute),

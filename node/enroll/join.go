@@ -38,7 +38,7 @@ type joinResponse struct {
 	Grant   *Grant    `json:"grant,omitempty"`
 	Time    time.Time `json:"time"` // the clock of the inviting node
 
-	// Membership answers a request without a token. Nodes of release 0.4.0 leave it empty.
+	// Membership answers a request without a token.
 	Membership string `json:"membership,omitempty"`
 }
 
@@ -66,7 +66,7 @@ func (id *Identity) tlsConfig() (*tls.Config, error) {
 }
 
 // nameInUse begins the refusal for the name of a running member. The joining machine waits if it gets this
-// refusal, because the member may have died. Nodes of release 0.4.0 send the same text, so it cannot change.
+// refusal, because the member may have died. Nodes of the previous release send and expect the same text, so it cannot change.
 const nameInUse = "a running node already has the name "
 
 var errOtherIssuer = errors.New("the node at this address did not issue the token, or the token was altered")
@@ -119,7 +119,7 @@ func (m *Member) Check(ctx context.Context, token Token) error {
 	response, _, err := askIssuer(ctx, DialTCP, token, m.identity, applicant{Name: m.cfg.Node.Name})
 	_, knowsIssuer := m.state.Pins[token.issuer]
 	switch {
-	case err == nil && response.Membership == isMember, knowsIssuer && response.Membership == "":
+	case err == nil && response.Membership == isMember, err != nil && knowsIssuer:
 		return nil
 	case err != nil:
 		return err

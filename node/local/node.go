@@ -15,13 +15,14 @@ import (
 // Node describes this process to the parts of a node. Its fields do not change once the node has opened its
 // data directory.
 type Node struct {
-	Config   settings.Config                 // the settings with which the node has started
-	Live     atomic.Pointer[settings.Config] // the newest settings; only the live settings of settings.Setting are read from it
-	Build    string                          // the version of the program
-	Log      zerolog.Logger                  // for events
-	Started  time.Time
-	Dir      *datadir.Dir
-	Identity datadir.Identity
+	Config     settings.Config                 // the settings with which the node has started
+	Live       atomic.Pointer[settings.Config] // the newest settings; only the live settings of settings.Setting are read from it
+	Build      string                          // the version of the program
+	Capability int                             // see roster.Report
+	Log        zerolog.Logger                  // for events
+	Started    time.Time
+	Dir        *datadir.Dir
+	Identity   datadir.Identity
 
 	Now         func() time.Time                        // the wall clock
 	CPUTime     func() time.Duration                    // the CPU time that the node has used

@@ -3,7 +3,6 @@ package members
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -23,7 +22,8 @@ type UnsupportedError struct{ Build string }
 // Error implements error.
 func (e UnsupportedError) Error() string {
 	return fmt.Sprintf(
-		"runs meshgw %s, which is too old for this mesh: upgrade it one release at a time to %s or later, or stop it",
+		"runs meshgw %s, which is too old for this mesh, so it gets no forwarded requests and bills are incomplete: "+
+			"upgrade it one release at a time to %s or later, or stop it",
 		e.Build,
 		roster.OldestRelease,
 	)
@@ -81,6 +81,3 @@ func Before(level int, all []Info) (names []string) {
 	}
 	return names
 }
-
-// IsBefore060 reports whether a supported node's build is older than version 0.6.0.
-func IsBefore060(build string) bool { return strings.HasPrefix(build, "0.5.") }

@@ -11,7 +11,7 @@ import (
 	"github.com/meshgw/meshgw/node/members/roster"
 )
 
-const adviceFor080 = "old runs meshgw 0.8.0, which is too old for this mesh: upgrade it one release at a time to 0.9.0 or later, or stop it"
+const adviceFor080 = "old runs meshgw 0.8.0, which is too old for this mesh, so it gets no forwarded requests and bills are incomplete: upgrade it one release at a time to 0.9.0 or later, or stop it"
 
 // besideOldNode returns a mesh with a node of this release, a node of 0.9.0, a node without a report, and the node "old".
 func besideOldNode(t *testing.T, old roster.Report, status string) *List {

@@ -36,7 +36,7 @@ func (s *Store) Merge(data []byte) error {
 	}
 	why := "refused: " + err.Error()
 	if wire, ok := errors.AsType[*replica.WireError](err); ok && wire.Reason == "format" {
-		why = "older binary: " + err.Error()
+		why = olderBinary + ": " + err.Error()
 	}
 	if before := s.mergeError.Swap(&why); before == nil || *before != why {
 		s.onErrorChange()
@@ -99,7 +99,7 @@ func unservedReason(unserved []replica.Unserved) string {
 	why := "held back"
 	if i := slices.IndexFunc(unserved, func(u replica.Unserved) bool { return u.Foreign }); i >= 0 {
 		first = unserved[i]
-		why = "older binary"
+		why = olderBinary
 	}
 	text := why + ": "
 	if first.Object != "" {
@@ -192,3 +192,10 @@ func (r *Routes) countConflicts() {
 	}
 	r.knownConflicts = now
 }
+
+// olderBinary begins the problem of a node whose release does not know a part of the table. Other nodes recognize this
+// text, so it must not change.
+const olderBinary = "older binary"
+
+// LacksSetting reports whether a node's problem with the route table is a setting that its release does not know.
+func LacksSetting(problem string) bool { return strings.HasPrefix(problem, olderBinary+": setting/") }

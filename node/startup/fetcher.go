@@ -46,8 +46,6 @@ type FetcherConfig struct {
 	Routes string // the name of the state that is the route table
 	Alone  bool   // this node knew no other node when it started
 
-	// IsReady reports whether the node with an ID says that it has finished starting.
-	IsReady func(nodeID string) bool
 	// Committed is called after a user has changed any state at this node.
 	Committed func()
 }
@@ -103,12 +101,6 @@ func (c *Fetcher) survey(ctx context.Context, timeout time.Duration) (r round) {
 	defer cancel()
 	r.peers, r.err = c.cfg.Mesh.Survey(ctx, maxFormerPeers)
 	r.sources = r.addrsOf(func(p meshrecord.Peer) bool { return p.Status == meshrecord.Complete })
-	if len(r.sources) == 0 {
-		// A peer of an earlier release is complete when it is ready. A complete node only looks for newer entries.
-		r.sources = r.addrsOf(func(p meshrecord.Peer) bool {
-			return p.Status == meshrecord.Unknown && (!c.cfg.Record.IsIncomplete() || c.cfg.IsReady(p.NodeID))
-		})
-	}
 	return r
 }
 

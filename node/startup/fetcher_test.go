@@ -60,8 +60,7 @@ func newFetcher(t *testing.T, mesh *scriptedMesh) *Fetcher {
 	if err != nil {
 		t.Fatal(err)
 	}
-	isReady := func(id string) bool { return id == "old and ready" }
-	return NewFetcher(FetcherConfig{Mesh: mesh, Record: record, States: table, Routes: "routes", IsReady: isReady})
+	return NewFetcher(FetcherConfig{Mesh: mesh, Record: record, States: table, Routes: "routes"})
 }
 
 func TestWhenANewNodeBecomesComplete(t *testing.T) {
@@ -75,7 +74,6 @@ func TestWhenANewNodeBecomesComplete(t *testing.T) {
 	fetching := peer("fetching", meshrecord.Fetching)
 	empty := peer("empty", meshrecord.Empty)
 	old := peer("old", meshrecord.Unknown)
-	oldAndReady := peer("old and ready", meshrecord.Unknown)
 	gone := meshrecord.Peer{Addr: "gone", Err: errors.New("connection refused"), Silent: true}
 	silent := gone
 	silent.IsSeed = true
@@ -93,8 +91,7 @@ func TestWhenANewNodeBecomesComplete(t *testing.T) {
 		"all seeds are empty":                  {peers: peers{empty, gone}},
 		"a seed is silent":                     {peers: peers{empty, silent}, waitsFor: "connection refused"},
 		"the node may only join":               {peers: peers{empty}, joinOnly: true, waitsFor: "--join-only"},
-		"an older peer is ready":               {peers: peers{oldAndReady}},
-		"an older peer is starting":            {peers: peers{old}, waitsFor: "old is still starting"},
+		"the only seed is too old":             {peers: peers{old}, waitsFor: "old runs a release that is too old"},
 		"a person has applied routes":          {peers: peers{silent}, ordered: true},
 		"routes are applied during the fetch":  {peers: peers{busy}, ordered: true, waitsFor: "tenants"},
 		"routes are applied with --join-only":  {peers: peers{silent}, ordered: true, joinOnly: true, waitsFor: "refused"},

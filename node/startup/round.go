@@ -93,6 +93,8 @@ func (r *round) whyNotEmpty() string {
 			silent = append(silent, fmt.Sprintf("%s: %v", p.Addr, p.Err))
 		case p.Err != nil:
 			answered = append(answered, fmt.Sprintf("%s: %v", p.Addr, p.Err))
+		case p.Status == meshrecord.Unknown:
+			answered = append(answered, p.Name+" runs a release that is too old for this node, so upgrade it first")
 		case p.Status != meshrecord.Empty:
 			answered = append(answered, p.Name+" is still starting")
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/loop"
-	"github.com/meshgw/meshgw/internal/oldernodes"
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/node/members/calls"
 )
@@ -91,11 +90,6 @@ func (r *EndpointReports) EndpointTraffic(
 		return api.EndpointTraffic{}, err
 	}
 	nodes, unanswered := calls.Values[endpointCounts](r.cfg.CallAll(ctx, EndpointService, request))
-	for i, u := range unanswered {
-		if oldernodes.LacksService(u.Reason, EndpointService) {
-			unanswered[i].Reason = "its version of meshgw does not count the requests of each endpoint"
-		}
-	}
 	return sum(nodes, unanswered), nil
 }
 

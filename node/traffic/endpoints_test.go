@@ -2,10 +2,8 @@ package traffic_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -121,17 +119,6 @@ func TestANodeOfALargeMeshSendsOnlyItsBusiestEndpoints(t *testing.T) {
 		isQuiet := func(e api.EndpointRates) bool { return e.TotalRequests <= 30 }
 		if !got.Incomplete || len(got.Endpoints) != 20 || slices.ContainsFunc(got.Endpoints, isQuiet) {
 			t.Errorf("got %+v, want the 20 busiest endpoints, marked as incomplete", got)
-		}
-	})
-}
-
-func TestAnOlderNodeIsNamed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := &mesh{t: t, others: []calls.Result{{Node: "old", Err: errors.New(`no service "endpoint-traffic"`)}}}
-		m.start()
-		got := m.afterAWindow().Unanswered
-		if len(got) != 1 || got[0].Node != "old" || !strings.Contains(got[0].Reason, "version") {
-			t.Errorf("got %+v, want the node old with its version as the reason", got)
 		}
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/oldernodes"
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/node/members/calls"
 	"github.com/meshgw/meshgw/node/settings"
@@ -43,17 +42,9 @@ func (l RequestLister) List(ctx context.Context, f api.RequestFilter, mesh bool)
 	lists, unanswered := calls.Values[api.RequestList](l.CallAll(ctx, RequestService, request))
 	all := api.RequestList{Requests: []api.ListedRequest{}, Nodes: []api.RequestHorizon{}, Unanswered: unanswered}
 	for _, list := range lists {
-		if len(list.Requests) > 0 && !q.wantsRegion(list.Requests[0].Region) {
-			continue // a node of an older release ignores the region
-		}
 		all.Requests = append(all.Requests, list.Requests...)
 		all.Nodes = append(all.Nodes, list.Nodes...)
 		all.More = all.More || list.More
-	}
-	for i, u := range unanswered {
-		if oldernodes.LacksService(u.Reason, RequestService) {
-			unanswered[i].Reason = "it runs an older version, which cannot list its requests"
-		}
 	}
 	slices.SortStableFunc(all.Requests, func(a, b api.ListedRequest) int { return endOf(&b).Compare(endOf(&a)) })
 	cutOff(&all, q.Limit)

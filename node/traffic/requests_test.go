@@ -91,18 +91,18 @@ func TestTheListOfAMeshHasTheNewestRequestsAndNamesMissingNodes(t *testing.T) {
 	for i := 100; i > 0; i-- {
 		put([]traffic.RequestLister{a, b}[i%2], fmt.Sprint(i), time.Duration(i)*time.Second, telemetry.Record{Status: 200})
 	}
-	a.CallAll = func(_ context.Context, service string, request []byte) (all []calls.Result) {
+	a.CallAll = func(_ context.Context, _ string, request []byte) (all []calls.Result) {
 		for _, l := range []traffic.RequestLister{a, b} {
 			data, err := l.Serve(request)
 			all = append(all, calls.Result{Node: l.Node.Name, Data: data, Err: err})
 		}
-		return append(all, calls.Result{Node: "old", Err: fmt.Errorf("no service %q", service)})
+		return append(all, calls.Result{Node: "away", Err: errors.New("not alive")})
 	}
 	ids, all := list(t, a, api.RequestFilter{Limit: 5})
 	if ids != "1 2 3 4 5" || !all.More || len(all.Nodes) != 2 || all.Nodes[1].AllSeconds != 3600 {
 		t.Errorf("got %q, more %t and the nodes %+v", ids, all.More, all.Nodes)
 	}
-	if len(all.Unanswered) != 1 || !strings.Contains(all.Unanswered[0].Reason, "older version") {
+	if len(all.Unanswered) != 1 || !strings.Contains(all.Unanswered[0].Reason, "not alive") {
 		t.Errorf("got the unanswered nodes %+v", all.Unanswered)
 	}
 }
@@ -118,9 +118,6 @@ func TestARegionSelectsTheRequestsOfItsNodes(t *testing.T) {
 	eu := nodes[0]
 	eu.CallAll = func(_ context.Context, _ string, request []byte) (all []calls.Result) {
 		for _, l := range nodes {
-			if l.Node.Region == "apac" {
-				request = []byte("{}") // a node of an older release does not know the condition
-			}
 			data, err := l.Serve(request)
 			all = append(all, calls.Result{Node: l.Node.Name, Data: data, Err: err})
 		}

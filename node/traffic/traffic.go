@@ -71,7 +71,7 @@ type nodeCounts struct {
 	Total     *telemetry.Count  `json:"total,omitempty"`     // the sum of all routes
 	Omitted   int               `json:"omitted,omitzero"`    // number of routes that Routes leaves out
 
-	// Brief has the busiest routes that Routes leaves out. Nodes of older releases do not send it.
+	// Brief has the busiest routes that Routes leaves out.
 	Brief map[string]briefCount `json:"brief,omitempty"`
 }
 

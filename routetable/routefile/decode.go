@@ -367,3 +367,6 @@ func expected(t reflect.Type) string {
 	}
 	return "a value"
 }
+
+// IsUnknownKey reports whether the text of a mistake, as a node has sent it, is about a key that the node does not know.
+func IsUnknownKey(mistake string) bool { return strings.HasPrefix(mistake, "unknown key ") }

@@ -285,18 +285,6 @@ func TestTwoGatewaysInARowKeepTheirSessions(t *testing.T) {
 	}
 }
 
-func TestTheCookieNameWithoutASuffixIsRead(t *testing.T) {
-	g := startGateway(t, dataplane.Config{}, stickyTo(addressOf(named(t, "a").URL), addressOf(named(t, "b").URL)))
-	who, own, _ := g.visit(t, "")
-	_, value, _ := strings.Cut(own, "=")
-	shared := "meshgw-sticky=" + value
-	for range 20 {
-		if got, _, set := g.visit(t, shared); got != who || set != "" {
-			t.Fatalf("went from %s to %s, set-cookie: %q", who, got, set)
-		}
-	}
-}
-
 func TestAnOutdatedCookieDoesNotHideItsSuccessor(t *testing.T) {
 	spec := stickyTo(addressOf(named(t, "a").URL), addressOf(named(t, "b").URL), addressOf(named(t, "c").URL))
 	spec.Upstreams[0].Balance.Sticky = &routetable.Sticky{Domain: "example.com", Path: "/shop"}

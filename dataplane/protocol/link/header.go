@@ -20,7 +20,7 @@ type Header struct {
 	Hop          int // how many gateways have forwarded the request
 	Node, Region []byte
 	Upstream     []byte
-	Endpoints    uint64 // live.Upstream.Digest for the receiver's region; zero if the sender is older than 0.6.0
+	Endpoints    uint64 // live.Upstream.Digest for the receiver's region; zero if it has no endpoints there
 	Route        []byte
 	Tenant       []byte // empty = unknown
 	Version      uint64 // the version of the sender's table

@@ -14,11 +14,14 @@ func (fw *Forwarder) takeRemoteCookie(x *exchange.Exchange) {
 	if x.Target.Upstream.Sticky == nil || x.Attempt.Endpoint.Gateway == "" {
 		return
 	}
-	names := fw.Sticky.Cookies(x.Target.Upstream).Names
+	sticky := fw.Sticky.Cookies(x.Target.Upstream).Name
+	if sticky == "" {
+		return
+	}
 	r := &x.Attempt.Response
 	r.Fields = slices.DeleteFunc(r.Fields, func(f message.Field) bool {
 		name, _ := message.CutByte(f.Value, '=')
-		if !message.EqualFold(f.Name, "set-cookie") || !slices.Contains(names, string(name)) {
+		if !message.EqualFold(f.Name, "set-cookie") || string(name) != sticky {
 			return false
 		}
 		x.Result.StickyCookies = message.Append(x.Result.StickyCookies, "set-cookie", bytes.Clone(f.Value))

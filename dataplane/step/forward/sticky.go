@@ -51,20 +51,18 @@ func (fw *Forwarder) sessionEndpoint(x *exchange.Exchange, u *live.Upstream) *en
 }
 
 // endpointOfCookies returns the endpoint that the client's cookies name, or nil. A client has several cookies after their
-// name, domain or path has changed. The gateway cannot replace the older cookie then, so an endpoint that still works wins.
+// domain or path has changed. The gateway cannot replace the older cookie then, so an endpoint that still works wins.
 func endpointOfCookies(x *exchange.Exchange, u *live.Upstream, cookies *live.StickyCookies) (first *endpoint.Endpoint) {
-	for _, name := range cookies.Names {
-		for value := range x.StickyCookies(name) {
-			e := cookies.Find(value)
-			if e == nil || !mayReceive(x, u, e) {
-				continue
-			}
-			works := !e.Configured.IsDrained() && !e.State.FailsChecks() && e.State.AcceptsConnections()
-			if works && !u.IsIdleBackup(e) {
-				return e
-			}
-			first = cmp.Or(first, e)
+	for value := range x.StickyCookies(cookies.Name) {
+		e := cookies.Find(value)
+		if e == nil || !mayReceive(x, u, e) {
+			continue
 		}
+		works := !e.Configured.IsDrained() && !e.State.FailsChecks() && e.State.AcceptsConnections()
+		if works && !u.IsIdleBackup(e) {
+			return e
+		}
+		first = cmp.Or(first, e)
 	}
 	return first
 }

@@ -33,17 +33,17 @@ func (n *Node) NewGateway(
 	}
 	e := n.newEndpoint(p, region, service, pending)
 	e.Gateway = name
-	e.ConfigureGateway(service, 1, true)
+	e.ConfigureGateway(service, 1)
 	e.connect(dial)
 	return e
 }
 
-// ConfigureGateway is Configure for a gateway in front of the given number of endpoints. hasQueue says that the gateway
-// lets forwarded requests wait for max_connections. Otherwise they have to wait at this node.
-func (e *Endpoint) ConfigureGateway(service *routetable.CompiledUpstream, endpoints int, hasQueue bool) {
+// ConfigureGateway is Configure for a gateway in front of the given number of endpoints. Forwarded requests wait
+// for max_connections at that gateway.
+func (e *Endpoint) ConfigureGateway(service *routetable.CompiledUpstream, endpoints int) {
 	slots := service.MaxConnections
 	streams := MaxStreams(service)
-	if hasQueue && service.Spec.MaxConnections > 0 {
+	if service.Spec.MaxConnections > 0 {
 		slots += linkSlots
 		streams = maxStreams
 	}

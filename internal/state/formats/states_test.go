@@ -185,7 +185,7 @@ func (s *schema) health(t *testing.T) {
 func (s *schema) releasedStates(t *testing.T) {
 	for file, name := range map[string]string{
 		"data/bans.snapshot": "Bans", "data/limits.snapshot": "Map",
-		"messages/bans": "Bans", "messages/health": "Map", "messages/nodes": "Map", "messages/routes": "Routes",
+		"messages-0.9.0/bans": "Bans", "messages-0.9.0/health": "Map", "messages-0.9.0/nodes": "Map", "messages-0.9.0/routes": "Routes",
 	} {
 		data, err := os.ReadFile(repo.Path(t, "node/testdata/release", file))
 		must(t, err)

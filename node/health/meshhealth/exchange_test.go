@@ -23,7 +23,7 @@ func crowd(tb testing.TB, nodes, upstreams int) (*Exchange, *health.State) {
 	for i := range nodes {
 		id, name, region := fmt.Sprintf("%032x", i+1), fmt.Sprintf("n%05d", i), fmt.Sprintf("r%d", i%6)
 		own := roster.New(id, 1)
-		own.SetSelf(roster.Report{Name: name, Region: region, Weight: 100, Phase: roster.Serving, Listen: roster.Listen{Mesh: "10.0.0.1:7443"}})
+		own.SetSelf(roster.Report{Name: name, Region: region, Weight: 100, Capability: roster.CurrentCapability, Phase: roster.Serving, Listen: roster.Listen{Mesh: "10.0.0.1:7443"}})
 		merge(tb, reports, own)
 		loads := make([]failover.Load, upstreams)
 		for u := range loads {

@@ -2,10 +2,11 @@ package calls
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/oldernodes"
+	"github.com/meshgw/meshgw/gossip"
 )
 
 // detourAfter is how long a direct call may stay unanswered before other nodes are asked to make it.
@@ -22,7 +23,7 @@ func WithDetour(call Call, others func() []Node, random func(n int) int) Call {
 		defer callers.Wait()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		isFinal := func(err error) bool { return err == nil || oldernodes.LacksService(err.Error(), service) }
+		isFinal := func(err error) bool { return err == nil || errors.Is(err, gossip.ErrNoService) }
 
 		var direct Result
 		ended := make(chan struct{})

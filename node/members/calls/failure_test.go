@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -18,22 +17,15 @@ import (
 )
 
 // codesOf calls a mesh in which every call fails with err, and returns the distinct codes of the failures. The mesh
-// uses relays if it has more than 64 nodes. Relays of 0.8.0 send only the text of the error.
-func codesOf(t *testing.T, size int, err error, hasOlderRelays bool) (codes []string) {
+// uses relays if it has more than 64 nodes.
+func codesOf(t *testing.T, size int, err error) (codes []string) {
 	t.Helper()
 	var call calls.Call
 	call = func(_ context.Context, _, service string, request []byte) ([]byte, error) {
-		switch {
-		case service != calls.RelayService:
-			return nil, err
-		case !hasOlderRelays:
-			return calls.ServeRelay(request, time.Now, call)
-		}
-		var question struct{ Nodes []string }
-		if err := json.Unmarshal(request, &question); err != nil {
+		if service != calls.RelayService {
 			return nil, err
 		}
-		return json.Marshal(slices.Repeat([]map[string]string{{"Err": err.Error()}}, len(question.Nodes)))
+		return calls.ServeRelay(request, time.Now, call)
 	}
 	first := func(int) int { return 0 }
 	results := calls.Everywhere(t.Context(), newFarMesh(size).nodes, time.Now, first, "ask", nil, call)
@@ -71,9 +63,8 @@ func TestAFailedCallHasTheSameCodeWithAndWithoutARelay(t *testing.T) {
 	} {
 		err := fmt.Errorf("call ask: %w", test.err)
 		for way, got := range map[string][]string{
-			"directly":           codesOf(t, 3, err, false),
-			"by relays":          codesOf(t, 100, err, false),
-			"by relays of 0.8.0": codesOf(t, 100, err, true),
+			"directly":  codesOf(t, 3, err),
+			"by relays": codesOf(t, 100, err),
 		} {
 			if !slices.Equal(got, []string{test.want}) {
 				t.Errorf("%v, %s: got the codes %q, want %q", err, way, got, test.want)

@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/oldernodes"
+	"github.com/meshgw/meshgw/gossip"
 )
 
 // In a large mesh a node does not call all others itself: that takes longer than Timeout. It calls one of every
@@ -47,8 +48,7 @@ type relayedResult struct {
 	Data []byte `json:",omitempty"`
 	Err  string `json:",omitempty"`
 	Late bool   `json:",omitempty"` // Err is that of the timeout
-	// Code is the failureCode of Err. It is nil if the relay runs 0.8.0 or an earlier release.
-	Code *string `json:",omitempty"`
+	Code string `json:",omitempty"` // the failureCode of Err
 	// Sent and Received are counted backwards from the time at which the relay answered the caller.
 	Sent, Received time.Duration
 }
@@ -163,10 +163,11 @@ func throughRelay(
 		switch {
 		case r.Late:
 			results[i].Err = context.DeadlineExceeded
-		case r.Code != nil:
-			results[i].Err = relayedError{text: r.Err, code: *r.Code}
 		case r.Err != "":
-			results[i].Err = relayedError{text: r.Err, code: oldernodes.RelayedFailureCode(r.Err)}
+			results[i].Err = cmp.Or[error](
+				gossip.ParseNoService(r.Err, service),
+				relayedError{text: r.Err, code: r.Code},
+			)
 		}
 	}
 	return results, nil
@@ -190,7 +191,7 @@ func ServeRelay(question []byte, now func() time.Time, call Call) ([]byte, error
 		relayed[i] = relayedResult{Data: r.Data, Sent: answered.Sub(r.Sent), Received: answered.Sub(r.Received)}
 		if r.Err != nil {
 			relayed[i].Err = r.Err.Error()
-			relayed[i].Code = new(failureCode(r.Err))
+			relayed[i].Code = failureCode(r.Err)
 			relayed[i].Late = errors.Is(r.Err, context.DeadlineExceeded)
 		}
 	}

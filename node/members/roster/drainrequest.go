@@ -16,7 +16,7 @@ type DrainRequest struct {
 	// Incarnation is the incarnation of the node that gets the request.
 	Incarnation uint32
 	Drain       bool   // false = return to rotation
-	Keep        bool   // the drain outlasts a restart; nodes before version 0.6.0 ignore such a request
+	Keep        bool   // the drain outlasts a restart
 	By          string // the user and node that made the request, for the log
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/oldernodes"
+	"github.com/meshgw/meshgw/node/routes"
 )
 
 // ServedTable is the version of the route table that a node last reported.
@@ -68,7 +68,7 @@ const confirmWithin = 3 * time.Second
 // knowsNoSetting reports whether a setting is all that the node does not serve, since its release does not know
 // it. Clients get the same from it.
 func (h ServedTable) knowsNoSetting() bool {
-	return h.Unserved == 1 && oldernodes.LacksSetting(h.Problem)
+	return h.Unserved == 1 && routes.LacksSetting(h.Problem)
 }
 
 // Update compares the tables that nodes serve.
