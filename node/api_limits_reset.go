@@ -129,7 +129,6 @@ func (n *Node) limitCalls() []admincalls.Call {
 			Body:  api.LimitResetRequest{}, Result: api.LimitReset{},
 			Statuses: admincalls.Statuses{
 				404: "There is no such limit, tenant or active key.",
-				409: "A member runs a version that cannot reset quotas.",
 				422: "The limit has no rate, or the client does not fit the limit's key.",
 				507: admincalls.DiskFull,
 			},

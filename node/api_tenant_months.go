@@ -64,7 +64,6 @@ func (n *Node) billingCalls() []admincalls.Call {
 			Body:   api.TenantQuotaReset{}, Result: api.LimitReset{},
 			Statuses: admincalls.Statuses{
 				404: "There is no such tenant, or no such limit that counts by tenant alone.",
-				409: "A member runs a version that cannot reset quotas.",
 				422: "The limit has no rate.",
 				507: admincalls.DiskFull,
 			},

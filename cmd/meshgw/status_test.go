@@ -49,7 +49,7 @@ func fakeNode(t *testing.T) string {
 			Routes: api.RoutesStatus{Version: version.Load(), Digest: strings.Repeat("ab", 32), Pending: []api.Pending{
 				{Kind: "route", Name: "r", Reason: "its upstream is gone"}, {Kind: "file", Name: "/r.yaml", Reason: "/r.yaml:3:5: unknown key"},
 			}},
-			Drift: api.Drift{Nodes: []api.DriftNode{{Name: "us-1", RoutesVersion: 3, VersionsBehind: 1, Reason: "unreachable since 2026-03-01T12:00:00Z"}}},
+			Drift: api.Drift{Nodes: []api.DriftNode{{Name: "us-1", RoutesVersion: 3, VersionsBehind: 1, Reason: "unreachable since 2026-03-01T12:00:00Z", UnreachableSince: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}}},
 			Upstreams: []api.Upstream{{
 				Name: "orders", Alone: "all its endpoints are in region eu", Refused: 0.1,
 				Regions: []api.RegionShare{{Region: "eu", Share: 0.65}, {Region: "us", Share: 0.25}, {Region: "apac"}},

@@ -28,13 +28,6 @@ func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
 			func(r *doctor.Survey) { r.Answers[2].Unfinished.Unread = []string{"tls.pem: no certificate in it"} },
 			"certificates", "us-1 could not reload a file and keeps using its previous content: tls.pem: no certificate in it", "meshgw reload # on us-1, after you have corrected it",
 		},
-		"a broken keyring that an older node reports twice": {
-			func(r *doctor.Survey) {
-				r.Answers[2].Unfinished.Unread = []string{"the old keys stay in use: read keyring ring.json: line 1: no key"}
-				r.Answers[2].Unfinished.BadSettings = []string{"--keyring: keyring ring.json: line 1: no key"}
-			},
-			"members", "us-1 would fail to restart with its current settings: --keyring: keyring ring.json: line 1: no key", "meshgw reload # on us-1, after you have corrected them",
-		},
 		"settings that wait for a restart": {
 			func(r *doctor.Survey) { r.Answers[2].Unfinished.RestartFor = []string{"listen.http", "node.zone"} },
 			"members", "us-1 needs a restart to use its new settings: listen.http, node.zone", "systemctl restart meshgw # on us-1",

@@ -61,8 +61,7 @@ func (s *Store) Calls() []admincalls.Call {
 			Query:  admincalls.RejectUnknown,
 			Body:   api.TenantRequest{}, Result: api.TenantChange{},
 			Statuses: admincalls.Statuses{
-				409: "The route table has a tenant with this name, the mesh is full, or a member runs a version " +
-					"without stored tenants or billing days.",
+				409: "The route table has a tenant with this name, or the mesh is full.",
 				422: "A name, the priority or the billing day is invalid, or a new tenant has no plan.",
 				507: admincalls.DiskFull,
 			},
@@ -89,7 +88,6 @@ func (s *Store) Calls() []admincalls.Call {
 			Result: api.TenantChange{},
 			Statuses: admincalls.Statuses{
 				404: unknown,
-				409: "A member runs a version without stored tenants.",
 				507: admincalls.DiskFull,
 			},
 			Handle: changeTenant(withoutBody(s.ResumeTenant)),
@@ -115,8 +113,7 @@ func (s *Store) Calls() []admincalls.Call {
 			Body:   api.TenantKeyRequest{}, OptionalBody: true, Result: api.TenantChange{},
 			Statuses: admincalls.Statuses{
 				404: unknown,
-				409: "The name or the key is in use, the key is revoked, a bound is reached, or a member runs a " +
-					"version without stored tenants.",
+				409: "The name or the key is in use, the key is revoked, or a bound is reached.",
 				422: "The name, the expiry or the hash is invalid.",
 				507: admincalls.DiskFull,
 			},
@@ -147,8 +144,7 @@ func (s *Store) Calls() []admincalls.Call {
 			Query:  admincalls.Strict,
 			Body:   api.TenantSignUp{}, Result: api.TenantChange{},
 			Statuses: admincalls.Statuses{
-				409: "The name or the key is in use, the key is revoked, a bound is reached, or a member runs a " +
-					"version without stored tenants, billing days or cells.",
+				409: "The name or the key is in use, the key is revoked, or a bound is reached.",
 				422: "The plan is missing, or a field is invalid.",
 				507: admincalls.DiskFull,
 			},
@@ -166,7 +162,6 @@ func (s *Store) Calls() []admincalls.Call {
 			Body:   api.TenantKeyExpiry{}, Result: api.TenantChange{},
 			Statuses: admincalls.Statuses{
 				404: "There is no such tenant or key.",
-				409: "A member runs a version without stored tenants.",
 				422: "The expiry is missing or past, or the body has neither a name nor a hash, or both.",
 				507: admincalls.DiskFull,
 			},
@@ -203,8 +198,7 @@ func (s *Store) Calls() []admincalls.Call {
 			Body:  api.TenantBatch{}, Result: api.TenantImport{},
 			Statuses: admincalls.Statuses{
 				404: "The route table lacks a tenant that has `from_routes`.",
-				409: "A name or a key belongs to another tenant, a bound is reached, or a member runs a version " +
-					"without stored tenants.",
+				409: "A name or a key belongs to another tenant, or a bound is reached.",
 				422: "A field is invalid.",
 				507: admincalls.DiskFull,
 			},

@@ -45,8 +45,8 @@ func TestAForwardedRequestReachesOnlyTheEndpointsForWhichItWasAdmitted(t *testin
 	}
 }
 
-// A node before version 0.6.0 names only the upstream, and not its endpoints.
-func TestATCPConnectionFromAnOlderGatewayReachesNoHTTPUpstream(t *testing.T) {
+// The sender names only the upstream, as it does if it knows no endpoints in this region.
+func TestAForwardedTCPConnectionReachesNoHTTPUpstream(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtualNet(t)
