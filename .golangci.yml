@@ -218,6 +218,7 @@ linters:
           files: ["${config-path}/node/*/**", "!${config-path}/node/admin/**", "!$test"]
           deny:
             - {pkg: github.com/meshgw/meshgw/node/admin, desc: only package node sees all layers}
+            - {pkg: github.com/meshgw/meshgw/node/status, desc: "status reads all other parts, so none of them imports it"}
         node-parts-libraries:
           files: ["${config-path}/node/*/**", "!$test"]
           deny:
@@ -230,9 +231,9 @@ linters:
           deny:
             - {pkg: github.com/meshgw/meshgw/gossip, desc: "among the parts of a node, only enroll, members, meshroutes, startup and status use the mesh"}
         node-parts-dataplane:
-          files: ["${config-path}/node/*/**", "!${config-path}/node/{availability,health/meshhealth,listeners}/*.go", "!$test"]
+          files: ["${config-path}/node/*/**", "!${config-path}/node/{availability,health/meshhealth,listeners,status}/*.go", "!$test"]
           deny:
-            - {pkg: github.com/meshgw/meshgw/dataplane$, desc: "among the parts of a node, only availability, meshhealth and listeners use the server"}
+            - {pkg: github.com/meshgw/meshgw/dataplane$, desc: "among the parts of a node, only availability, meshhealth, listeners and status use the server"}
         # Enrollment also runs in the commands init and join, where there is no node.
         enroll:
           list-mode: lax

@@ -5,13 +5,18 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/state/datastate"
+	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/certificates"
+	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/secrets"
 	"github.com/meshgw/meshgw/node/tenants"
+	"github.com/meshgw/meshgw/node/tenants/usage"
 	"github.com/meshgw/meshgw/node/traffic"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // AdminCalls returns the rows that the parts and features add to the table of admin calls.
@@ -21,11 +26,12 @@ func (n *Node) AdminCalls() []admincalls.Call {
 		n.FailedMembers().Calls(),
 		n.Keys().Calls(),
 		n.Tenants().Calls(),
-		n.billingCalls(),
-		n.limitCalls(),
-		n.bans.Calls(confirmer{n}.AwaitBan),
+		n.usageAdmin().Calls(),
+		n.limitAdmin().Calls(),
+		n.status.Calls(),
+		n.bans.Calls(n.calls.Confirming()),
 		n.sets.Calls(),
-		secrets.Admin{Secrets: n.secrets, Routes: n.routes, Await: confirmer{n}.AwaitSecret}.Calls(),
+		secrets.Admin{Secrets: n.secrets, Routes: n.routes, Mesh: n.calls.Confirming()}.Calls(),
 		n.certificateAdmin().Calls(),
 		n.requestLister().Calls(),
 		n.endpointTraffic.Calls(),
@@ -40,12 +46,6 @@ func (n *Node) AdminCalls() []admincalls.Call {
 func (n *Node) AwaitDataState(ctx context.Context, needed datastate.State) error {
 	return n.startup.AwaitDataState(ctx, needed)
 }
-
-// Bans implements admin.Node.
-func (n *Node) Bans() []api.Ban { return n.bans.Bans() }
-
-// ServedCertificates implements admin.Node.
-func (n *Node) ServedCertificates() []api.ServedCertificate { return n.certificateAdmin().Served() }
 
 // Tenants returns the stored tenants.
 func (n *Node) Tenants() *tenants.Store { return n.tenants }
@@ -80,5 +80,52 @@ func (n *Node) requestLister() traffic.RequestLister {
 		Now:     n.self.Now,
 		Ring:    n.observability.Requests,
 		CallAll: n.calls.CallAll,
+	}
+}
+
+// backupFeature returns the admin call that saves a backup. It uses the other parts of n only after it has been opened.
+func backupFeature(n *Node) feature.Feature {
+	source := &backup.Source{
+		States: n.states,
+		Keys:   n.mesh,
+		Describe: func() backup.Header {
+			return backup.Describe(&n.self.Node, n.record.ID().String(), n.members, n.automatic.Automatic != nil)
+		},
+		Load:       LoadSnapshot,
+		Unreadable: func() []string { return append(n.self.Dir.UnrecoveredFiles(), n.states.Locked()...) },
+		Last:       n.lastBackup,
+	}
+	return feature.Feature{Name: "backup", Calls: source.Calls()}
+}
+
+func (n *Node) limitAdmin() limits.Admin {
+	return limits.Admin{
+		Limiter: n.limiter,
+		Table:   n.routes.Table,
+		FindTenant: func(name string) *routetable.CompiledTenant {
+			return n.tenants.FindInService(n.routes.Table(), name)
+		},
+		Decisions: func() (all []api.Limit) {
+			for _, l := range n.plane.Limits() {
+				all = append(all, api.Limit{Name: l.Name, Allowed: l.Allowed, Refused: l.Refused, WouldRefuse: l.WouldRefuse})
+			}
+			return all
+		},
+		Requests:      n.requestLister(),
+		CallSupported: n.calls.CallSupported,
+		Log:           n.self.Log,
+	}
+}
+
+func (n *Node) usageAdmin() usage.Admin {
+	return usage.Admin{Limits: n.limitAdmin(), Books: n.limitState.Books(), Stored: n.tenants, CallLive: n.calls.CallLive}
+}
+
+func (n *Node) eventLog() traffic.EventLog {
+	return traffic.EventLog{
+		Node:          n.self.Config.Node,
+		Lines:         n.self.env.Lines,
+		Members:       func() int { return len(n.mesh.Members()) },
+		CallSupported: n.calls.CallSupported,
 	}
 }

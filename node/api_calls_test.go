@@ -153,3 +153,15 @@ func servedPatterns(n *Node) (patterns []string) {
 	slices.Sort(patterns)
 	return patterns
 }
+
+func TestAnEndpointIsAskedForByItsURL(t *testing.T) {
+	t.Parallel()
+	client := clientWithRole(t, "read")
+	const url = "http://127.0.0.1:8080"
+	if use, err := client.EndpointUse(t.Context(), url); err != nil || use.URL != url || len(use.Nodes) != 1 {
+		t.Errorf("got %+v, %v", use, err)
+	}
+	if _, err := client.EndpointUse(t.Context(), ""); !hasStatus(err, http.StatusBadRequest) {
+		t.Errorf("without a URL: got %v, want 400", err)
+	}
+}

@@ -29,7 +29,7 @@ func (n *Node) Reload() error {
 		// The doctor reports a broken keyring once, as a mistake with which the node would not start.
 		unread = slices.DeleteFunc(unread, keyring.IsFileError)
 	}
-	n.unfinishedWork.failedReload.Store(errorLines(errors.Join(unread...)))
+	n.reloads.SetUnread(errors.Join(unread...))
 	n.self.Log.Info().Msg("reloaded")
 	// The route file has its own watcher, which logs and reports its errors.
 	if fileErr := n.routes.RecheckFile(); fileErr != nil {
@@ -95,7 +95,7 @@ func (n *Node) reloadSettings() error {
 	if err != nil {
 		err = redactedError{err}
 	}
-	n.unfinishedWork.badSettings.Store(errorLines(err))
+	n.reloads.SetBadSettings(err)
 	if err != nil {
 		n.self.Log.Error().
 			Err(err).
@@ -108,7 +108,7 @@ func (n *Node) reloadSettings() error {
 	if len(change.Taken) > 0 {
 		n.useSettings(&cfg, change.Taken)
 	}
-	n.unfinishedWork.restartFor.Store(&change.Waiting)
+	n.reloads.SetRestartFor(change.Waiting)
 	if len(change.Waiting) > 0 {
 		n.self.Log.Warn().Str("settings", strings.Join(change.Waiting, ", ")).Msg("changed settings wait for a restart")
 	}

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 
 	"github.com/meshgw/meshgw/node/admin"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/routes"
 	"github.com/meshgw/meshgw/node/routes/meshroutes"
 	"github.com/meshgw/meshgw/node/settings"
 )
@@ -25,13 +28,19 @@ type adminPort struct {
 // adminRoutes implements admin.Routes.
 type adminRoutes struct {
 	meshroutes.Routes
-	confirmer
+	caller *members.Caller
+}
+
+func (r adminRoutes) ConfirmRoutes(ctx context.Context, node string, version uint64) error {
+	// Gossip carries the routes around a broken link, so the confirmation must get around it too.
+	_, err := r.caller.CallWithDetour(ctx, node, routes.ConfirmService, strconv.AppendUint(nil, version, 10))
+	return err
 }
 
 // serve serves the API of n until ctx ends.
 func (p *adminPort) serve(ctx context.Context, n *Node) error {
 	p.mu.Lock()
-	routes := adminRoutes{n.trialRoutes(), confirmer{n}}
+	routes := adminRoutes{n.trialRoutes(), n.calls}
 	server := admin.New(n, routes, p.tokens, n.self.Config.Insecure, n.observability.Registry, n.self.Log)
 	server = server.WithLocal(p.local)
 	p.server = server

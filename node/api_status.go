@@ -1,113 +1,91 @@
 package node
 
 import (
-	"cmp"
-	"strings"
+	"context"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/version"
-	"github.com/meshgw/meshgw/node/members"
-	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/node/status"
 )
 
+// newReporter returns the part that describes n, which must have been opened.
+func newReporter(n *Node) *status.Reporter {
+	return &status.Reporter{
+		Self:          &n.self.Node,
+		Gossip:        n.mesh.Mesh,
+		Members:       n.members,
+		Reach:         n.reach,
+		Keys:          n.keys,
+		RetiredKeys:   n.retiredKeys,
+		States:        n.states,
+		Record:        n.record,
+		Routes:        n.routes,
+		Trials:        n.trials,
+		Drift:         &n.drift,
+		Limits:        n.limitAdmin(),
+		Sets:          n.sets,
+		Secrets:       n.secrets,
+		Tenants:       n.tenants,
+		MeshTLS:       n.meshTLS,
+		Enrollment:    n.enrollment,
+		ACME:          n.automatic,
+		DNS:           n.dns,
+		Listeners:     n.tableListeners,
+		Addresses:     n.addresses,
+		Plane:         n.plane,
+		Report:        n.report,
+		Rotation:      n.rotation,
+		Startup:       n.startup,
+		Health:        n.health,
+		RegionLinks:   n.regionLinks,
+		Observability: n.observability,
+		Reloads:       &n.reloads,
+
+		Caller:          n.calls,
+		FeatureStatus:   n.features.status,
+		FeatureProblems: n.features.problems,
+		IsDiverted:      n.features.diverts,
+		KnownRegions:    n.knownRegions,
+	}
+}
+
 // Status returns the whole state of this node.
-func (n *Node) Status() api.Status {
-	s := n.statusWithoutUpstreams()
-	s.Upstreams = n.upstreams()
-	return s
-}
-
-func (n *Node) statusWithoutUpstreams() api.Status {
-	table := n.routes.Table()
-	s := api.Status{
-		Node:     members.DescribeNode(n.report.State()),
-		Commit:   version.Commit(),
-		Listen:   n.addresses.All(),
-		Members:  []api.Member{},
-		Isolated: n.mesh.Isolated(),
-		Routes: api.RoutesStatus{
-			Version:   table.Version(),
-			Digest:    table.Digest(),
-			AppliedAt: n.routes.AppliedAt(),
-			Conflicts: n.routes.OpenConflicts(),
-			Pending:   n.routes.Pending(),
-			Files:     n.members.WatchedFileNames(),
-			Blamed:    n.routeTrends().Blame(n.self.Now()),
-			Trial:     n.trials.ShowRunning(),
-		},
-		Drift:  n.drift.Status(n.members.ExpectedNodes()),
-		Limits: n.limitStatus(),
-
-		Certificates: n.automatic.Status(),
-		DNS:          n.dns.Status(),
-		Sources:      n.sources(),
-		Load:         members.DescribeLoad(n.report.Load()),
-		RestartFor:   loaded(&n.unfinishedWork.restartFor),
-		Features:     n.features.status(),
-	}
-	s.Routes.Pending = append(s.Routes.Pending, n.tableListeners.Pending()...)
-	s.Node.DrainKept = n.rotation.IsKept()
-	s.Node.StartedAt = n.self.Started
-	s.MeshID = n.record.ID().String()
-	s.Incomplete = n.record.IsIncomplete() || n.startup.IsOutdated()
-	s.Problems = append(n.joinProblems(), n.record.Refusals()...)
-	if why := n.routes.SaveError(); why != "" {
-		s.Problems = append(s.Problems, "the newest routes are served, but not saved: "+why)
-	}
-	if why := n.startup.WhyDamaged(); why != "" && !s.Incomplete {
-		s.Problems = append(s.Problems, why)
-	}
-	s.Problems = append(s.Problems, n.features.problems()...)
-	for _, v := range n.members.All() {
-		s.Members = append(s.Members, members.Describe(v))
-	}
-	return s
-}
-
-// joinProblems returns why this node waits for the routes of the mesh or, if it has routes, which
-// seeds it has never reached.
-func (n *Node) joinProblems() (all []string) {
-	if n.startup.AwaitsRoutes() {
-		return []string{"not ready, all requests get 503: " + n.startup.Reason()}
-	}
-	if _, why := n.startup.Overdue(); why != "" {
-		all = append(all, "not ready: "+why)
-	}
-	for _, s := range n.mesh.UnreachedSeeds() {
-		all = append(all, "the seed address "+s.Seed+" has never been reached: "+s.Reason)
-	}
-	return all
-}
+func (n *Node) Status() api.Status { return n.status.Status() }
 
 // Mesh returns what this node knows about each member.
-func (n *Node) Mesh() api.Mesh {
-	m := api.Mesh{Node: n.self.Config.Node.Name, Isolated: n.mesh.Isolated(), Members: []api.MeshNode{}}
-	for _, v := range n.members.All() {
-		node := members.DescribeNode(*v.Report)
-		node.Name = v.Member.Name
-		node.Region = cmp.Or(node.Region, v.Member.Region)
-		m.Members = append(m.Members, api.MeshNode{
-			Node:      node,
-			Address:   v.Member.Addr,
-			Status:    v.Member.Status,
-			RTTMillis: members.RTTMillis(v.Member.RTT),
-			Listen:    apiListen(v.Report.Listen),
-			Listeners: strings.FieldsFunc(v.Report.Listeners, func(r rune) bool { return r == ',' }),
-			Load:      members.DescribeLoad(v.Report.Load),
-			Routes:    api.RoutesVersion{Version: v.Report.Routes.Version, Digest: v.Report.Routes.Digest},
-		})
-	}
-	return m
+func (n *Node) Mesh() api.Mesh { return n.status.Mesh() }
+
+// Doctor collects the facts of all nodes and returns a diagnosis.
+func (n *Node) Doctor(ctx context.Context) api.Diagnosis { return n.status.Doctor(ctx) }
+
+// Limits implements admin.Node.
+func (n *Node) Limits(ctx context.Context, key string, mesh bool) []api.LimitUse {
+	return n.limitAdmin().Use(ctx, key, mesh)
 }
 
-func apiListen(l roster.Listen) api.Listen {
-	return api.Listen{
-		HTTP:   l.HTTP,
-		HTTPS:  l.HTTPS,
-		Mesh:   l.Mesh,
-		Admin:  l.Admin,
-		Gossip: l.Gossip,
-		RPC:    l.RPC,
-		DNS:    l.DNS,
+// Events implements admin.Node.
+func (n *Node) Events(ctx context.Context, mesh bool) api.Events {
+	return n.eventLog().Events(ctx, mesh)
+}
+
+// Bans implements admin.Node.
+func (n *Node) Bans() []api.Ban { return n.bans.Bans() }
+
+// ServedCertificates implements admin.Node.
+func (n *Node) ServedCertificates() []api.ServedCertificate { return n.certificateAdmin().Served() }
+
+// AwaitsRoutes returns why this node does not have the route table of its mesh yet, or "" if it is not waiting for it.
+func (n *Node) AwaitsRoutes() string {
+	if !n.startup.AwaitsRoutes() {
+		return ""
+	}
+	return n.startup.Reason()
+}
+
+// queries returns the handlers of Serf queries.
+func (n *Node) queries() map[string]func([]byte) []byte {
+	return map[string]func([]byte) []byte{
+		"meshgw-version": func([]byte) []byte { return n.status.AnswerVersion() },
+		"meshgw-load":    func([]byte) []byte { return n.status.AnswerLoad() },
+		"meshgw-health":  func(upstream []byte) []byte { return n.status.AnswerHealth(string(upstream)) },
 	}
 }

@@ -6,7 +6,8 @@
 //   - node_: the assembly. node_open.go creates the parts, node_config.go passes the settings to gossip and the
 //     other parts, node_startup.go connects the record of the mesh with startup, node_events.go passes events between
 //     the parts, and node_serve.go runs and stops them.
-//   - api_: the calls of the admin API, with one subject in each file.
+//   - api_: the admin port. api_calls.go collects the rows of the admin API, which the parts have beside their data.
+//     The other files connect the status, drains and reloads to it.
 //   - local_: the settings, log, clock and machine of this process.
 //
 // The replicated states are listed in states.go, and their empty replicas in states_empty.go. The optional features

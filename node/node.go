@@ -38,6 +38,7 @@ import (
 	"github.com/meshgw/meshgw/node/startup"
 	"github.com/meshgw/meshgw/node/status"
 	"github.com/meshgw/meshgw/node/tenants"
+	"github.com/meshgw/meshgw/node/tenants/usage"
 	"github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -108,8 +109,8 @@ type Node struct {
 	trafficReports
 	endpointTraffic *traffic.EndpointReports
 	keys            *members.Keys
-	unfinishedWork  unfinishedWork
-	findings        findingHistory
+	status          *status.Reporter
+	reloads         status.Reloads
 	reloadMu        sync.Mutex             // held during a reload
 	replacer        *certificates.Replacer // nil = no name gets a certificate by ACME
 }
@@ -152,7 +153,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	loops := []func(context.Context){
 		func(ctx context.Context) { n.keys.SaveUsage(ctx, n.self.Now) },
-		func(ctx context.Context) { n.findings.run(ctx, n.self.Dir, n.diagnoseSelf) },
+		n.status.Run,
 		n.endpointTraffic.Run,
 		func(ctx context.Context) { members.WatchInitialKeyring(ctx, &n.self.Node, n.mesh.Mesh) },
 		n.watchCertificates,
@@ -183,6 +184,7 @@ func (n *Node) createAPIParts() {
 		Members:   func() int { return len(n.mesh.Members()) },
 		CallAll:   n.calls.CallAll,
 	})
+	n.status = newReporter(n)
 	n.observability.Registry.MustRegister(n.newCollector())
 }
 
@@ -195,16 +197,16 @@ func (n *Node) services() map[string]gossip.Service {
 		traffic.RequestService:        func(q []byte) ([]byte, error) { return n.requestLister().Serve(q) },
 		members.KeysService:           func(q []byte) ([]byte, error) { return n.keys.Serve(q) },
 		availability.KeptDrainService: func(q []byte) ([]byte, error) { return n.rotation.ServeKeptDrain(q) },
-		factsService:                  func([]byte) ([]byte, error) { return json.Marshal(n.reportedFacts()) },
-		eventsService:                 n.serveEvents,
-		limitService:                  func(key []byte) ([]byte, error) { return json.Marshal(n.limitUse(string(key))) },
-		endpointService:               n.serveEndpoint,
+		status.FactsService:           func([]byte) ([]byte, error) { return json.Marshal(n.status.Facts()) },
+		traffic.EventsService:         func(q []byte) ([]byte, error) { return n.eventLog().Serve(q) },
+		limits.UseService:             func(key []byte) ([]byte, error) { return json.Marshal(n.limitAdmin().OwnUse(string(key))) },
+		status.EndpointService:        func(q []byte) ([]byte, error) { return n.status.ServeEndpoint(q) },
 		certificates.ChallengeService: func(q []byte) ([]byte, error) { return n.automatic.ServeChallenge(q) },
 
 		members.FailedService: func([]byte) ([]byte, error) { return json.Marshal(n.FailedMembers().Own()) },
 
 		books.Service:          func(q []byte) ([]byte, error) { return n.limitState.Books().Serve(q) },
-		tenantUsageService:     n.serveTenantUsage,
+		usage.Service:          func(q []byte) ([]byte, error) { return n.usageAdmin().Serve(q) },
 		tenants.ConfirmService: func(q []byte) ([]byte, error) { return n.tenants.ServeConfirm(q) },
 		secrets.ConfirmService: func(q []byte) ([]byte, error) { return n.secrets.ServeConfirm(q) },
 		bans.ConfirmService:    func(q []byte) ([]byte, error) { return n.bans.ServeConfirm(q) },

@@ -10,7 +10,6 @@ import (
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/telemetry"
-	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/members/calls"
 	"github.com/meshgw/meshgw/node/status"
@@ -136,25 +135,23 @@ func (n *Node) datagramServices() map[string]func([]byte) {
 // newCollector returns the collector of the node's metrics. All parts must exist.
 func (n *Node) newCollector() *status.Collector {
 	return &status.Collector{
-		Self:        &n.self.Node,
-		Logs:        n.self.logs,
-		Mesh:        n.mesh.Mesh,
-		Members:     n.members,
-		Routes:      n.routes,
-		Drift:       &n.drift,
-		Trials:      n.trials,
-		Limiter:     n.limiter,
-		Bans:        n.bans,
-		Startup:     n.startup,
-		Report:      n.report,
-		Rotation:    n.rotation,
-		RegionLinks: n.regionLinks,
-		LastBackup:  n.lastBackup,
-		ACME:        n.automatic,
-		Spans:       n.observability.Spans,
-		Certificates: func(maxACME int) []doctor.Certificate {
-			return append(n.certificateFacts(), n.automaticCertificates(maxACME)...)
-		},
+		Self:         &n.self.Node,
+		Logs:         n.self.logs,
+		Mesh:         n.mesh.Mesh,
+		Members:      n.members,
+		Routes:       n.routes,
+		Drift:        &n.drift,
+		Trials:       n.trials,
+		Limiter:      n.limiter,
+		Bans:         n.bans,
+		Startup:      n.startup,
+		Report:       n.report,
+		Rotation:     n.rotation,
+		RegionLinks:  n.regionLinks,
+		LastBackup:   n.lastBackup,
+		ACME:         n.automatic,
+		Spans:        n.observability.Spans,
+		Certificates: n.status.Certificates,
 	}
 }
 

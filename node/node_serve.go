@@ -13,6 +13,9 @@ import (
 	"github.com/meshgw/meshgw/node/members"
 )
 
+// diskProbeInterval is how often the node checks that it can write to its data directory.
+const diskProbeInterval = 10 * time.Second
+
 // longestHold is how long after the start the requests of shared limits may wait for the node to know its peers.
 const longestHold = 5 * time.Second
 

@@ -3,6 +3,7 @@ package node
 import (
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/health"
 	"github.com/meshgw/meshgw/node/limits"
@@ -49,7 +50,7 @@ func (n *Node) stateRows() []saved.Row {
 			State:       n.routes.Store(),
 			BeforeReady: true,
 			Backup:      saved.BackedUp,
-			Snapshot:    snapshotRoutes(n.routes.Store().Store),
+			Snapshot:    backup.SnapshotRoutes(n.routes.Store().Store),
 		},
 
 		// Without the secret in this state, a new node would count each client under another key than the mesh does.

@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/feature/ondemand"
 	"github.com/meshgw/meshgw/dataplane/feature/regiondrain"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/endpointsets"
@@ -24,7 +25,7 @@ import (
 var emptyRows = map[string]func(node string) saved.Row{
 	routesState: func(node string) saved.Row {
 		store := replica.NewStore(node)
-		return saved.Row{State: store, Snapshot: snapshotRoutes(store), Restore: store.Restore}
+		return saved.Row{State: store, Snapshot: backup.SnapshotRoutes(store), Restore: store.Restore}
 	},
 	limitsState: func(string) saved.Row {
 		state := limits.NewEmptyState(time.Now)

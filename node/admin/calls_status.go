@@ -33,15 +33,6 @@ func (s *Server) statusCalls() []admincalls.Call {
 			Handle: admincalls.Show(func() []api.Upstream { return s.node.Status().Upstreams }),
 		},
 		{
-			Pattern: "GET /v1/endpoints", ID: "getEndpointUse", Roles: admincalls.Readers,
-			Needs: datastate.Any,
-			About: "Ask every node whether it still uses an endpoint. Use this call to find out whether a drained " +
-				"endpoint can be stopped.",
-			Params: []admincalls.Param{admincalls.Required("url", "The endpoint's URL, as in the route file.")},
-			Result: api.EndpointUse{},
-			Handle: s.endpoints,
-		},
-		{
 			Pattern: "GET /v1/limits", ID: "listLimits", Roles: admincalls.Readers,
 			Needs: datastate.Any,
 			About: "List the limits with the keys that use them most.",
@@ -121,14 +112,6 @@ func (s *Server) statusCalls() []admincalls.Call {
 			Handle: func(r *request) (any, error) { return r.Caller, nil },
 		},
 	})
-}
-
-func (s *Server) endpoints(r *request) (any, error) {
-	url := r.Query.Text("url")
-	if url == "" {
-		return nil, api.NewProblem(http.StatusBadRequest, "the endpoint is missing: add ?url=URL")
-	}
-	return s.node.EndpointUse(r.Context(), url), nil
 }
 
 func (s *Server) trafficHistory(r *request) (any, error) {

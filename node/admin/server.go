@@ -31,8 +31,6 @@ type Node interface {
 	// Traffic returns the client requests of this node or of the whole mesh. It may block, but returns when ctx
 	// ends.
 	Traffic(ctx context.Context, mesh bool) api.Traffic
-	// EndpointUse returns the use of an endpoint by all nodes. It may block, but returns when ctx ends.
-	EndpointUse(ctx context.Context, url string) api.EndpointUse
 	// Events returns recent log lines of this node or of the whole mesh. It may block, but returns when ctx
 	// ends.
 	Events(ctx context.Context, mesh bool) api.Events

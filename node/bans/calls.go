@@ -1,16 +1,16 @@
 package bans
 
 import (
-	"context"
 	"net/netip"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/confirm"
 	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
 // Calls returns the rows of this part in the table of admin calls.
-func (b *Bans) Calls(await Awaiter) []admincalls.Call {
+func (b *Bans) Calls(mesh confirm.Mesh) []admincalls.Call {
 	return admincalls.Group("Bans", []admincalls.Call{
 		{
 			Pattern: "GET /v1/bans", ID: "listBans", Roles: admincalls.Readers,
@@ -35,7 +35,7 @@ func (b *Bans) Calls(await Awaiter) []admincalls.Call {
 				if err != nil {
 					return nil, err
 				}
-				return await.confirm(r, ban)
+				return b.awaitNodes(r, mesh, ban)
 			}),
 		},
 		{
@@ -54,24 +54,25 @@ func (b *Bans) Calls(await Awaiter) []admincalls.Call {
 				if err != nil {
 					return nil, err
 				}
-				return await.confirm(r, ban)
+				return b.awaitNodes(r, mesh, ban)
 			}),
 		},
 	})
 }
 
-// Awaiter waits until other nodes have saved the last change of a network's ban.
-type Awaiter func(ctx context.Context, network netip.Prefix, o api.WaitOptions) api.Confirmations
-
-// confirm adds the confirmations of other nodes to a changed ban, if the query asks for them.
-func (await Awaiter) confirm(r *admincalls.Request, changed api.Ban) (api.Ban, error) {
+// awaitNodes adds the confirmations of other nodes to a changed ban, if the query asks for them.
+func (b *Bans) awaitNodes(r *admincalls.Request, mesh confirm.Mesh, changed api.Ban) (api.Ban, error) {
 	o := admincalls.WaitOptions(r.Query)
 	if o.Wait == "" {
 		return changed, nil
 	}
 	network, err := netip.ParsePrefix(changed.CIDR)
 	if err == nil {
-		changed.Wait = new(await(r.Context(), network, o))
+		changed.Wait = new(mesh.Await(r.Context(), o, confirm.Request{
+			Service: ConfirmService,
+			Body:    b.Entry(network),
+			Flush:   func() error { return nil }, // each change of a ban is written
+		}))
 	}
 	return changed, err
 }

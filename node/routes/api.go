@@ -84,14 +84,9 @@ func stampOf(version string) (crdt.Stamp, error) {
 	return stamp, nil
 }
 
-// Validate checks a route file without changing anything.
-func (r *Routes) Validate(doc []byte) error {
-	_, err := r.Review(doc, api.ApplyOptions{})
-	return err
-}
 
-// Review is like Validate, but also returns the warnings about all objects of the file. That includes the objects that
-// the table already has, about which Apply does not warn again.
+// Review checks a route file without changing anything, and returns the warnings about all its objects. That includes
+// the objects that the table already has, about which Apply does not warn again.
 func (r *Routes) Review(doc []byte, o api.ApplyOptions) ([]api.Mistake, error) {
 	edit, err := r.editOf(api.ApplyOptions{Restricted: o.Restricted, Source: o.Source})
 	if err != nil {

@@ -110,7 +110,7 @@ func TestAHiddenValueThatIsUnknownIsRefusedWithItsPlace(t *testing.T) {
 			return err
 		},
 		"another mesh":   func() error { _, err := other.Apply(t.Context(), []byte(doc), api.ApplyOptions{}); return err },
-		"only a check":   func() error { return other.Validate([]byte(doc)) },
+		"only a check":   func() error { _, err := other.Review([]byte(doc), api.ApplyOptions{}); return err },
 		"a watched file": watching.file.applyIfChanged,
 	} {
 		err := refuse()

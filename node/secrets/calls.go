@@ -1,12 +1,12 @@
 package secrets
 
 import (
-	"context"
 	"encoding/base64"
 	"net/http"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/confirm"
 	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/routes"
@@ -16,8 +16,7 @@ import (
 type Admin struct {
 	Secrets *Secrets
 	Routes  *routes.Routes
-	// Await waits until other nodes have saved the last change of a secret.
-	Await func(ctx context.Context, name string, o api.WaitOptions) api.Confirmations
+	Mesh    confirm.Mesh
 }
 
 // Calls returns the rows of this part in the table of admin calls.
@@ -133,7 +132,7 @@ func (a Admin) thenWait(change func(*admincalls.Request, api.SecretRequest) (api
 	return admincalls.WithBody(func(r *admincalls.Request, ask api.SecretRequest) (api.Secret, error) {
 		changed, err := change(r, ask)
 		if o := admincalls.WaitOptions(r.Query); err == nil && o.Wait != "" {
-			changed.Wait = new(a.Await(r.Context(), changed.Name, o))
+			changed.Wait = new(a.Mesh.Await(r.Context(), o, a.Secrets.ConfirmRequest(changed.Name)))
 		}
 		return changed, err
 	})

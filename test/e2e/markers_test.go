@@ -183,7 +183,7 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 // adminRoutes returns the patterns of the rows in the source code of the admin server and the parts, and that of unknown paths.
 func adminRoutes(t *testing.T) []string {
 	t.Helper()
-	paths := repo.Glob(t, "node/*/*.go", "node/api_*.go")
+	paths := repo.Glob(t, "node/*/*.go", "node/tenants/usage/*.go")
 	// Enrollment and backups are features, and their calls hand out secrets on purpose.
 	paths = slices.DeleteFunc(paths, regexp.MustCompile(`node.(enroll|backup).[^/\\]+$`).MatchString)
 	var source string

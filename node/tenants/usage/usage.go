@@ -2,6 +2,7 @@
 //
 // The limiter knows a count only by the hash of its limit, month and tenant. So the list computes the keys of each
 // tenant, for every rate that the tenant may have had. Read rows.go first. usage.go divides the rows into pages.
+// calls.go has the admin calls, which also show the current use of all quotas, reset them, and add extra amounts.
 package usage
 
 import (

@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"maps"
@@ -9,7 +9,7 @@ import (
 )
 
 // sources returns the controllers that own anything, sorted by name.
-func (n *Node) sources() (all []api.Source) {
+func (rep *Reporter) sources() (all []api.Source) {
 	byName := map[string]*api.Source{}
 	source := func(name string, wrote time.Time) *api.Source {
 		if byName[name] == nil {
@@ -21,25 +21,17 @@ func (n *Node) sources() (all []api.Source) {
 		}
 		return s
 	}
-	for _, p := range n.routes.Store().Programs() {
+	for _, p := range rep.Routes.Store().Programs() {
 		source(p.Name, p.WrittenAt).Objects = p.Objects
 	}
-	for name, s := range n.sets.Sources() {
+	for name, s := range rep.Sets.Sources() {
 		source(name, s.WrittenAt).EndpointSets = s.Values
 	}
-	for name, s := range n.secrets.Sources() {
+	for name, s := range rep.Secrets.Sources() {
 		source(name, s.WrittenAt).Secrets = s.Values
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		all = append(all, *byName[name])
 	}
 	return all
-}
-
-// AwaitsRoutes returns why this node does not have the route table of its mesh yet, or "" if it is not waiting for it.
-func (n *Node) AwaitsRoutes() string {
-	if !n.startup.AwaitsRoutes() {
-		return ""
-	}
-	return n.startup.Reason()
 }

@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"encoding/json"
@@ -67,18 +67,18 @@ func queryAnswer(v any) []byte {
 	return data
 }
 
-func (n *Node) versionAnswer() any {
-	table := n.routes.Table()
+func (rep *Reporter) versionAnswer() any {
+	table := rep.Routes.Table()
 	return struct {
 		Version uint64    `json:"version"`
 		Digest  string    `json:"digest"`
 		Since   time.Time `json:"since,omitzero"`
 		Pending int       `json:"pending"`
-	}{table.Version(), table.Digest(), n.routes.AppliedAt(), len(n.routes.Pending())}
+	}{table.Version(), table.Digest(), rep.Routes.AppliedAt(), len(rep.Routes.Pending())}
 }
 
-func (n *Node) healthAnswer(upstream string) any {
-	for _, u := range n.upstreams() {
+func (rep *Reporter) healthAnswer(upstream string) any {
+	for _, u := range rep.upstreams() {
 		if u.Name == upstream {
 			for i := range u.Endpoints {
 				u.Endpoints[i].Verdicts = nil // other nodes answer for themselves
@@ -91,11 +91,13 @@ func (n *Node) healthAnswer(upstream string) any {
 	}{"no upstream " + upstream}
 }
 
-// queries returns the handlers of Serf queries.
-func (n *Node) queries() map[string]func([]byte) []byte {
-	return map[string]func([]byte) []byte{
-		"meshgw-version": func([]byte) []byte { return queryAnswer(n.versionAnswer()) },
-		"meshgw-load":    func([]byte) []byte { return queryAnswer(members.DescribeLoad(n.report.Load())) },
-		"meshgw-health":  func(upstream []byte) []byte { return queryAnswer(n.healthAnswer(string(upstream))) },
-	}
+// AnswerVersion answers the Serf query for the version of the route table.
+func (rep *Reporter) AnswerVersion() []byte { return queryAnswer(rep.versionAnswer()) }
+
+// AnswerLoad answers the Serf query for the node's load.
+func (rep *Reporter) AnswerLoad() []byte { return queryAnswer(members.DescribeLoad(rep.Report.Load())) }
+
+// AnswerHealth answers the Serf query for the health of an upstream.
+func (rep *Reporter) AnswerHealth(upstream string) []byte {
+	return queryAnswer(rep.healthAnswer(upstream))
 }

@@ -1,28 +1,41 @@
-package node
+package limits
 
 import (
 	"context"
 	"strings"
 
+	"github.com/rs/zerolog"
+
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/node/members/calls"
+	"github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// limitService is the service by which nodes ask each other for limitUse. The request is the
+// UseService is the service by which nodes ask each other for OwnUse. The request is the
 // key, the response a JSON []api.LimitUse.
-const limitService = "limits"
+const UseService = "limits"
 
-// limitStatus returns all limits of the table, with how many requests this node allowed and
+// Admin serves the admin calls for limits.
+type Admin struct {
+	Limiter       *Limiter
+	Table         func() *routetable.Table
+	FindTenant    func(name string) *routetable.CompiledTenant // returns nil if there is no such tenant
+	Decisions     func() []api.Limit                           // returns the names of the limits, with the counts of this node's decisions
+	Requests      traffic.RequestLister
+	CallSupported calls.Caller
+	Log           zerolog.Logger
+}
+
+// All returns all limits of the table, with how many requests this node allowed and
 // denied.
-func (n *Node) limitStatus() []api.Limit {
-	counts := map[string]dataplane.LimitStatus{}
-	for _, c := range n.plane.Limits() {
+func (a Admin) All() []api.Limit {
+	counts := map[string]api.Limit{}
+	for _, c := range a.Decisions() {
 		counts[c.Name] = c
 	}
-	table := n.routes.Table()
+	table := a.Table()
 	all := []api.Limit{}
 	for _, r := range table.Limits() {
 		all = append(all, describeLimit(r))
@@ -33,7 +46,7 @@ func (n *Node) limitStatus() []api.Limit {
 	for _, t := range table.Tenants() {
 		if t.N > 0 || t.Concurrency > 0 {
 			l := api.Limit{
-				Name:        dataplane.TenantLimit(t.Name),
+				Name:        live.TenantLimit(t.Name),
 				Burst:       t.Burst,
 				Concurrency: t.Concurrency,
 				Scope:       "mesh",
@@ -77,43 +90,43 @@ func describeLimit(r *routetable.CompiledLimit) api.Limit {
 	return l
 }
 
-// Limits returns the limits and the nodes that use them, as this node knows them or, with
+// Use returns the limits and the nodes that use them, as this node knows them or, with
 // mesh, as all nodes do together. key selects a limit by name, or a key by its hash, a part
 // of its name or a hidden value; if it is empty, all are returned. tenant=NAME selects only the keys
 // of that tenant, if it exists.
-func (n *Node) Limits(ctx context.Context, key string, mesh bool) []api.LimitUse {
+func (a Admin) Use(ctx context.Context, key string, mesh bool) []api.LimitUse {
 	if !mesh {
-		return n.limitUse(key)
+		return a.OwnUse(key)
 	}
-	var sum limits.Sum
-	answers, unanswered := calls.Decode[[]api.LimitUse](n.calls.CallSupported(ctx, limitService, []byte(key)))
-	tenant := n.tenantIn(key)
-	for _, a := range answers {
+	var sum Sum
+	answers, unanswered := calls.Decode[[]api.LimitUse](a.CallSupported(ctx, UseService, []byte(key)))
+	tenant := a.tenantIn(key)
+	for _, answer := range answers {
 		if tenant != nil { // a node that does not know the tenant also returns the tenants with longer names
-			a.Value = limits.OnlyOfTenant(a.Value, tenant.Name)
+			answer.Value = OnlyOfTenant(answer.Value, tenant.Name)
 		}
-		sum.Add(a.Node, a.Value)
+		sum.Add(answer.Node, answer.Value)
 	}
 	return sum.Limits(unanswered)
 }
 
-// limitUse returns the limits that have to do with key, as this node knows them.
-func (n *Node) limitUse(key string) (used []api.LimitUse) {
-	if tenant := n.tenantIn(key); tenant != nil {
-		used = n.limiter.UsageOfTenant(n.limitStatus(), n.routes.Table(), tenant)
+// OwnUse returns the limits that have to do with key, as this node knows them.
+func (a Admin) OwnUse(key string) (used []api.LimitUse) {
+	if tenant := a.tenantIn(key); tenant != nil {
+		used = a.Limiter.UsageOfTenant(a.All(), a.Table(), tenant)
 	} else {
-		n.limiter.NameTenants(n.routes.Table())
-		used = n.limiter.Usage(n.limitStatus(), key)
+		a.Limiter.NameTenants(a.Table())
+		used = a.Limiter.Usage(a.All(), key)
 	}
-	n.requestLister().AddRejected(used, key)
+	a.Requests.AddRejected(used, key)
 	return used
 }
 
 // tenantIn returns the tenant that a query of the form tenant=NAME names, or nil.
-func (n *Node) tenantIn(query string) *routetable.CompiledTenant {
+func (a Admin) tenantIn(query string) *routetable.CompiledTenant {
 	name, namesTenant := strings.CutPrefix(query, "tenant=")
 	if !namesTenant {
 		return nil
 	}
-	return n.tenants.FindInService(n.routes.Table(), name)
+	return a.FindTenant(name)
 }

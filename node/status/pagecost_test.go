@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"context"
@@ -8,12 +8,11 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/machine"
 	"github.com/meshgw/meshgw/node/members/calls"
 	"github.com/meshgw/meshgw/node/traffic"
-
-	"github.com/meshgw/meshgw/internal/telemetry"
 )
 
 // BenchmarkPageOfALargeMesh measures what a node computes for an open status page in a mesh of

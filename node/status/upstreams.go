@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"cmp"
@@ -17,9 +17,9 @@ import (
 
 // upstreams returns the upstreams of the data plane with their endpoints, and what the live
 // nodes report about each.
-func (n *Node) upstreams() []api.Upstream {
-	all := make([]api.Upstream, 0, len(n.routes.Table().CompiledUpstreams()))
-	for u := range n.eachUpstream(n.regionLinks.Closed()) {
+func (rep *Reporter) upstreams() []api.Upstream {
+	all := make([]api.Upstream, 0, len(rep.Routes.Table().CompiledUpstreams()))
+	for u := range rep.eachUpstream(rep.RegionLinks.Closed()) {
 		u.Endpoints = slices.Clone(u.Endpoints)
 		all = append(all, u)
 	}
@@ -28,13 +28,13 @@ func (n *Node) upstreams() []api.Upstream {
 
 // eachUpstream is like upstreams, but yields one upstream at a time. Its Endpoints are valid only until the next
 // upstream is yielded. closed lists the regions that cannot take over.
-func (n *Node) eachUpstream(closed []doctor.ClosedRegion) iter.Seq[api.Upstream] {
+func (rep *Reporter) eachUpstream(closed []doctor.ClosedRegion) iter.Seq[api.Upstream] {
 	return func(yield func(api.Upstream) bool) {
-		table := n.routes.Table()
+		table := rep.Routes.Table()
 		routed := routedServices(table)
-		details := n.endpointDetails()
+		details := rep.endpointDetails()
 		endpoints := []api.Endpoint{}
-		for d, statuses := range n.plane.EachUpstream {
+		for d, statuses := range rep.Plane.EachUpstream {
 			u := api.Upstream{Name: d.Upstream, Refused: d.Refused, Regions: []api.RegionShare{}}
 			for _, r := range d.Regions {
 				u.Regions = append(u.Regions, api.RegionShare(r))
@@ -79,16 +79,16 @@ type endpointDetails struct {
 	addresses map[[3]string][]api.EndpointAddress // by upstream, URL and region
 }
 
-func (n *Node) endpointDetails() endpointDetails {
+func (rep *Reporter) endpointDetails() endpointDetails {
 	d := endpointDetails{
 		standby:   map[string]dataplane.OnDemandStatus{},
 		addresses: map[[3]string][]api.EndpointAddress{},
 	}
-	d.verdicts, d.checks = n.verdicts()
-	for _, s := range n.plane.OnDemand() {
+	d.verdicts, d.checks = rep.verdicts()
+	for _, s := range rep.Plane.OnDemand() {
 		d.standby[s.Upstream] = s
 	}
-	for _, a := range n.plane.HostAddresses() {
+	for _, a := range rep.Plane.HostAddresses() {
 		of := [3]string{a.Upstream, a.Endpoint, a.Region}
 		d.addresses[of] = append(d.addresses[of], api.EndpointAddress{IP: a.IP, Healthy: a.Healthy})
 	}
@@ -170,11 +170,11 @@ func otherRegions(d dataplane.RegionSplit) (regions []string) {
 // verdicts returns what the live nodes report about endpoints, by upstream and URL, sorted by
 // node. If a URL has several addresses, only the verdict for all of them is kept, which comes
 // last. The health checks of the single addresses are returned separately.
-func (n *Node) verdicts() (map[[2]string][]api.Verdict, addressChecks) {
+func (rep *Reporter) verdicts() (map[[2]string][]api.Verdict, addressChecks) {
 	all := map[[2]string][]api.Verdict{}
 	checks := addressChecks{}
-	for _, v := range n.members.All() {
-		health := n.health.Of(v.Report.ID).Verdicts
+	for _, v := range rep.Members.All() {
+		health := rep.Health.Of(v.Report.ID).Verdicts
 		if !v.Alive() || v.Report.ID == "" || health.Incarnation != v.Report.Incarnation {
 			continue
 		}

@@ -1,4 +1,4 @@
-package node
+package limits
 
 import (
 	"context"
@@ -7,34 +7,33 @@ import (
 	"strconv"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/internal/state/saved"
-	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // ResetLimit gives one client its whole quota of a rate or a cost again, on all nodes. Errors are *api.Problem.
-func (n *Node) ResetLimit(ctx context.Context, r api.LimitResetRequest, by string) (api.LimitReset, error) {
-	tenant := n.tenants.FindInService(n.routes.Table(), r.Subject["tenant"])
+func (a Admin) ResetLimit(ctx context.Context, r api.LimitResetRequest, by string) (api.LimitReset, error) {
+	tenant := a.FindTenant(r.Subject["tenant"])
 	if name := r.Subject["tenant"]; name != "" && tenant == nil {
 		return api.LimitReset{}, api.NewProblem(http.StatusNotFound, "there is no tenant %q", name)
 	}
-	rule, err := findRate(n.routes.Table(), tenant, r)
+	rule, err := findRate(a.Table(), tenant, r)
 	if err != nil {
 		return api.LimitReset{}, err
 	}
-	key, err := n.keyToReset(ctx, rule, tenant, r)
+	key, err := a.keyToReset(ctx, rule, tenant, r)
 	if err != nil {
 		return api.LimitReset{}, err
 	}
-	hash, err := n.limiter.Reset(limits.RateOf(rule), key)
+	hash, err := a.Limiter.Reset(RateOf(rule), key)
 	if err != nil {
 		return api.LimitReset{}, saved.Problem("limit "+rule.Name, err)
 	}
-	n.self.Log.Info().Str("name", rule.Name).Str("key", hash).Str("by", by).Msg("quota reset")
+	a.Log.Info().Str("name", rule.Name).Str("key", hash).Str("by", by).Msg("quota reset")
 	return api.LimitReset{Limit: rule.Name, Key: hash}, nil
 }
 
@@ -52,7 +51,7 @@ func findRate(
 		}
 	}
 	for _, t := range table.Tenants() {
-		name := dataplane.TenantLimit(t.Name)
+		name := live.TenantLimit(t.Name)
 		byName[name] = &routetable.CompiledLimit{Name: name, N: t.N, Per: t.Per, Spec: &routetable.Limit{}}
 	}
 	switch rule := byName[r.Limit]; {
@@ -69,7 +68,7 @@ func findRate(
 	}
 }
 
-func (n *Node) keyToReset(
+func (a Admin) keyToReset(
 	ctx context.Context,
 	rule *routetable.CompiledLimit,
 	tenant *routetable.CompiledTenant,
@@ -82,7 +81,7 @@ func (n *Node) keyToReset(
 			"name the client either by its subject or by the hash of its key",
 		)
 	case r.Key != "":
-		return n.findListedKey(ctx, rule.Name, r.Key)
+		return a.findListedKey(ctx, rule.Name, r.Key)
 	case rule.Spec.Descriptor != nil:
 		return 0, api.NewProblem(
 			http.StatusUnprocessableEntity,
@@ -90,7 +89,7 @@ func (n *Node) keyToReset(
 			rule.Name,
 		)
 	}
-	_, key, err := n.limiter.ClientKey(rule, tenant, r.Subject)
+	_, key, err := a.Limiter.ClientKey(rule, tenant, r.Subject)
 	if err != nil {
 		return 0, api.NewProblem(http.StatusUnprocessableEntity, "limit %s: %v", rule.Name, err)
 	}
@@ -98,7 +97,7 @@ func (n *Node) keyToReset(
 }
 
 // findListedKey returns the key with a hash, if a node lists it among the rates of a limit.
-func (n *Node) findListedKey(ctx context.Context, limit, hash string) (quota.Key, error) {
+func (a Admin) findListedKey(ctx context.Context, limit, hash string) (quota.Key, error) {
 	key, err := strconv.ParseUint(hash, 16, 64)
 	if err != nil {
 		return 0, api.NewProblem(
@@ -106,7 +105,7 @@ func (n *Node) findListedKey(ctx context.Context, limit, hash string) (quota.Key
 			"key: expected 16 hexadecimal digits, as 'meshgw limits show' lists them",
 		)
 	}
-	for _, use := range n.Limits(ctx, hash, true) {
+	for _, use := range a.Use(ctx, hash, true) {
 		isWanted := func(k api.LimitKey) bool { return k.Key == hash && k.Kind == "rate" }
 		if use.Name == limit && slices.ContainsFunc(use.Keys, isWanted) {
 			return quota.Key(key), nil
@@ -120,7 +119,7 @@ func (n *Node) findListedKey(ctx context.Context, limit, hash string) (quota.Key
 }
 
 // Calls returns the rows of this part in the table of admin calls.
-func (n *Node) limitCalls() []admincalls.Call {
+func (a Admin) Calls() []admincalls.Call {
 	return admincalls.Group("Status", []admincalls.Call{
 		{
 			Pattern: "POST /v1/limits/reset", ID: "resetLimit", Roles: admincalls.Write,
@@ -133,7 +132,7 @@ func (n *Node) limitCalls() []admincalls.Call {
 				507: admincalls.DiskFull,
 			},
 			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.LimitResetRequest) (any, error) {
-				return n.ResetLimit(r.Context(), ask, r.Caller.Name)
+				return a.ResetLimit(r.Context(), ask, r.Caller.Name)
 			}),
 		},
 	})

@@ -1,4 +1,4 @@
-package node
+package traffic
 
 import (
 	"context"
@@ -9,12 +9,14 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/node/members/calls"
+	"github.com/meshgw/meshgw/node/settings"
 )
 
-// eventsService is called by other nodes: it takes an eventsQuery and returns the recent log
+// EventsService is called by other nodes: it takes an eventsQuery and returns the recent log
 // events of this node as []api.Event.
-const eventsService = "events"
+const EventsService = "events"
 
 type eventsQuery struct {
 	Last int `json:"last"` // number of events
@@ -29,15 +31,23 @@ const (
 	minEvents = 10
 )
 
+// EventLog lists the recent log events of the nodes.
+type EventLog struct {
+	Node          settings.Identity
+	Lines         *telemetry.Lines // nil if this node keeps no lines
+	Members       func() int
+	CallSupported calls.Caller
+}
+
 // Events returns the recent log events of this node or of the whole mesh, the newest first.
-func (n *Node) Events(ctx context.Context, mesh bool) api.Events {
+func (l EventLog) Events(ctx context.Context, mesh bool) api.Events {
 	all := api.Events{Events: []api.Event{}, Unanswered: []api.Unanswered{}}
 	if mesh {
 		var byNode [][]api.Event
-		byNode, all.Unanswered = calls.Values[[]api.Event](n.calls.CallSupported(ctx, eventsService, n.eventsQuery()))
+		byNode, all.Unanswered = calls.Values[[]api.Event](l.CallSupported(ctx, EventsService, l.eventsQuery()))
 		all.Events = append(all.Events, slices.Concat(byNode...)...)
 	} else {
-		all.Events = append(all.Events, n.recentEvents(maxEvents)...)
+		all.Events = append(all.Events, l.recentEvents(maxEvents)...)
 	}
 	slices.SortStableFunc(all.Events, func(a, b api.Event) int { return b.Time.Compare(a.Time) })
 	all.Events = all.Events[:min(len(all.Events), maxEvents)]
@@ -45,31 +55,32 @@ func (n *Node) Events(ctx context.Context, mesh bool) api.Events {
 }
 
 // eventsQuery asks each node for fewer events in a large mesh.
-func (n *Node) eventsQuery() []byte {
-	query, err := json.Marshal(eventsQuery{max(minEvents, collectsEvents/max(1, len(n.mesh.Members())))})
+func (l EventLog) eventsQuery() []byte {
+	query, err := json.Marshal(eventsQuery{max(minEvents, collectsEvents/max(1, l.Members()))})
 	if err != nil {
 		panic(err) // cannot happen
 	}
 	return query
 }
 
-func (n *Node) serveEvents(request []byte) ([]byte, error) {
+// Serve answers a call of EventsService.
+func (l EventLog) Serve(request []byte) ([]byte, error) {
 	var q eventsQuery
 	if err := json.Unmarshal(request, &q); err != nil {
 		return nil, err
 	}
-	return json.Marshal(n.recentEvents(q.Last))
+	return json.Marshal(l.recentEvents(q.Last))
 }
 
-func (n *Node) recentEvents(last int) []api.Event {
-	if n.self.env.Lines == nil {
+func (l EventLog) recentEvents(last int) []api.Event {
+	if l.Lines == nil {
 		return nil
 	}
 	var all []api.Event
-	for _, line := range n.self.env.Lines.Last(max(0, min(last, maxEvents))) {
+	for _, line := range l.Lines.Last(max(0, min(last, maxEvents))) {
 		if e, ok := eventOf(line); ok {
-			e.Node = n.self.Config.Node.Name
-			e.Region = n.self.Config.Node.Region
+			e.Node = l.Node.Name
+			e.Region = l.Node.Region
 			all = append(all, e)
 		}
 	}

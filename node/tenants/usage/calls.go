@@ -1,4 +1,4 @@
-package node
+package usage
 
 import (
 	"cmp"
@@ -7,15 +7,25 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/state/datastate"
-	"github.com/meshgw/meshgw/node/tenants/usage"
+	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/limits/books"
+	"github.com/meshgw/meshgw/node/members/calls"
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// billingCalls returns the admin calls with which an application bills its tenants.
-func (n *Node) billingCalls() []admincalls.Call {
+// Admin serves the admin calls with which an application bills its tenants.
+type Admin struct {
+	Limits   limits.Admin
+	Books    *books.Books
+	Stored   StoredTenants
+	CallLive calls.Caller
+}
+
+// Calls returns the rows of this part in the table of admin calls.
+func (a Admin) Calls() []admincalls.Call {
 	return admincalls.Group("Stored tenants", []admincalls.Call{
 		{
 			Pattern: "GET /v1/tenants/{name}/usage", ID: "getTenantUsage",
@@ -31,9 +41,9 @@ func (n *Node) billingCalls() []admincalls.Call {
 			Statuses: admincalls.Statuses{404: "There is no such tenant, or the mesh does not keep that month."},
 			Handle: func(r *admincalls.Request) (any, error) {
 				if r.Query.Has("month") {
-					return n.TenantUsageIn(r.PathValue("name"), r.Query.Text("month"))
+					return a.tenantUsageIn(r.PathValue("name"), r.Query.Text("month"))
 				}
-				return n.TenantUsage(r.Context(), r.PathValue("name"))
+				return a.tenantUsage(r.Context(), r.PathValue("name"))
 			},
 		},
 		{
@@ -51,7 +61,7 @@ func (n *Node) billingCalls() []admincalls.Call {
 			Query:    admincalls.Strict,
 			Result:   api.TenantUsagePage{},
 			Statuses: admincalls.Statuses{404: "The mesh does not keep the counts of that month."},
-			Handle:   n.listTenantUsage,
+			Handle:   a.listTenantUsage,
 		},
 		{
 			Pattern: "POST /v1/tenants/{name}/usage/reset", ID: "resetTenantQuota",
@@ -68,48 +78,48 @@ func (n *Node) billingCalls() []admincalls.Call {
 				507: admincalls.DiskFull,
 			},
 			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.TenantQuotaReset) (api.LimitReset, error) {
-				return n.resetTenantQuota(r.Context(), r.PathValue("name"), ask.Limit, r.Caller.Name)
+				return a.resetTenantQuota(r.Context(), r.PathValue("name"), ask.Limit, r.Caller.Name)
 			}),
 		},
-		n.extraCall(),
+		a.extraCall(),
 	})
 }
 
-func (n *Node) listTenantUsage(r *admincalls.Request) (any, error) {
-	report, err := n.usageReport(r.Query.Text("month"))
+func (a Admin) listTenantUsage(r *admincalls.Request) (any, error) {
+	report, err := a.usageReport(r.Query.Text("month"))
 	if err != nil {
 		return nil, err
 	}
-	return report.Page(n.tenants, r.Query.Text("after"), cmp.Or(r.Query.Int("limit"), api.MaxTenantBatch))
+	return report.Page(a.Stored, r.Query.Text("after"), cmp.Or(r.Query.Int("limit"), api.MaxTenantBatch))
 }
 
-// TenantUsageIn returns what a tenant has used of its monthly quotas in the period that ends in a month. Errors are
+// tenantUsageIn returns what a tenant has used of its monthly quotas in the period that ends in a month. Errors are
 // *api.Problem.
-func (n *Node) TenantUsageIn(name, month string) (api.TenantUsage, error) {
-	report, err := n.usageReport(month)
+func (a Admin) tenantUsageIn(name, month string) (api.TenantUsage, error) {
+	report, err := a.usageReport(month)
 	if err != nil {
 		return api.TenantUsage{}, err
 	}
-	tenant := n.tenants.FindInService(n.routes.Table(), name)
+	tenant := a.Limits.FindTenant(name)
 	if tenant == nil {
 		return api.TenantUsage{}, unknownTenant(name)
 	}
 	return report.Tenant(tenant), nil
 }
 
-func (n *Node) usageReport(month string) (*usage.Report, error) {
-	return usage.Open(n.limiter, n.routes.Table(), month)
+func (a Admin) usageReport(month string) (*Report, error) {
+	return Open(a.Limits.Limiter, a.Limits.Table(), month)
 }
 
 // resetTenantQuota is ResetLimit for the role tenants, which must not reset a count that others share.
-func (n *Node) resetTenantQuota(ctx context.Context, name, limit, by string) (api.LimitReset, error) {
-	if limit == dataplane.TenantLimit(name) {
-		return n.ResetLimit(ctx, api.LimitResetRequest{Limit: limit}, by)
+func (a Admin) resetTenantQuota(ctx context.Context, name, limit, by string) (api.LimitReset, error) {
+	if limit == live.TenantLimit(name) {
+		return a.Limits.ResetLimit(ctx, api.LimitResetRequest{Limit: limit}, by)
 	}
 	isWanted := func(l *routetable.CompiledLimit) bool { return l.Name == limit && l.CountsByTenantAlone() }
-	if !slices.ContainsFunc(n.routes.Table().Limits(), isWanted) {
+	if !slices.ContainsFunc(a.Limits.Table().Limits(), isWanted) {
 		return api.LimitReset{}, api.NewProblem(http.StatusNotFound,
 			"there is no limit %q that counts by tenant alone", limit)
 	}
-	return n.ResetLimit(ctx, api.LimitResetRequest{Limit: limit, Subject: map[string]string{"tenant": name}}, by)
+	return a.Limits.ResetLimit(ctx, api.LimitResetRequest{Limit: limit, Subject: map[string]string{"tenant": name}}, by)
 }

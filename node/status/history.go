@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"context"
@@ -54,3 +54,6 @@ func (h *findingHistory) add(dir *datadir.Dir, d api.Diagnosis) {
 		h.saved = past
 	}
 }
+
+// Run keeps the history of this node's findings until ctx ends.
+func (rep *Reporter) Run(ctx context.Context) { rep.findings.run(ctx, rep.Self.Dir, rep.diagnoseSelf) }

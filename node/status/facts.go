@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"cmp"
@@ -34,41 +34,41 @@ const (
 	maxAutomatic = 100 // certificates by ACME
 )
 
-// reportedFacts returns the facts of this node for the doctor of another one. In a large mesh only the reporters of each
+// Facts returns the facts of this node for the doctor of another one. In a large mesh only the reporters of each
 // region probe all others: a thousand nodes would send a million packets, and lists as long.
-func (n *Node) reportedFacts() (f doctor.Facts) {
+func (rep *Reporter) Facts() (f doctor.Facts) {
 	// The traffic is read before the facts, because their clock must be read last.
-	traffic := trafficHistory(n.observability.Traffic)
-	table := n.routes.Table()
+	traffic := trafficHistory(rep.Observability.Traffic)
+	table := rep.Routes.Table()
 	for i := range traffic {
 		rule := table.CompiledRoute(traffic[i].Route)
 		traffic[i].TCP = rule != nil && rule.TCP
 	}
-	if n.members.MeasuresPeers(n.mesh.Members()) {
-		f = n.factsWith(n.reach.Refresh(context.Background()))
+	if rep.Members.MeasuresPeers(rep.Gossip.Members()) {
+		f = rep.factsWith(rep.Reach.Refresh(context.Background()))
 	} else {
-		f = n.factsWith(nil)
+		f = rep.factsWith(nil)
 		f.Members = slices.DeleteFunc(f.Members, func(m doctor.Member) bool { return m.Status == api.MemberAlive })
 	}
 	f.Traffic = slices.DeleteFunc(traffic, func(t doctor.Traffic) bool {
-		return n.features.diverts(table.CompiledRoute(t.Route))
+		return rep.IsDiverted(table.CompiledRoute(t.Route))
 	})
 	return f
 }
 
-func (n *Node) routeTrends() routetrends.Reporter {
+func (rep *Reporter) routeTrends() routetrends.Reporter {
 	return routetrends.Reporter{
-		Traffic:     n.observability.Traffic,
-		Requests:    n.observability.Requests,
-		Table:       n.routes.Table(),
-		Store:       n.routes.Store().Store,
-		ServedSince: n.routes.ServedSince,
+		Traffic:     rep.Observability.Traffic,
+		Requests:    rep.Observability.Requests,
+		Table:       rep.Routes.Table(),
+		Store:       rep.Routes.Store().Store,
+		ServedSince: rep.Routes.ServedSince,
 	}
 }
 
 // emptyRegions returns the regions without nodes that the route table or endpoint sets refer to.
-func (n *Node) emptyRegions() (all []doctor.EmptyRegion) {
-	known := n.knownRegions()
+func (rep *Reporter) emptyRegions() (all []doctor.EmptyRegion) {
+	known := rep.KnownRegions()
 	place := map[[2]string]int{}
 	add := func(region, effect, kind, name string) {
 		i, ok := place[[2]string{region, effect}]
@@ -84,10 +84,10 @@ func (n *Node) emptyRegions() (all []doctor.EmptyRegion) {
 		}
 		all[i].Objects++
 	}
-	for _, r := range known.OfTable(n.routes.Table()) {
+	for _, r := range known.OfTable(rep.Routes.Table()) {
 		add(r.Region, r.Effect, r.Object.Kind, r.Object.Name)
 	}
-	for name, region := range n.sets.Parts() {
+	for name, region := range rep.Sets.Parts() {
 		if _, hasNodes := known[region]; !hasNodes {
 			add(region, "nothing updates its addresses", doctor.KindEndpointSet, name)
 		}
@@ -97,36 +97,36 @@ func (n *Node) emptyRegions() (all []doctor.EmptyRegion) {
 
 // diagnoseSelf diagnoses this node by what it knows without asking others. Its traffic is left out: what is unusual once
 // is not wrong later.
-func (n *Node) diagnoseSelf() api.Diagnosis {
-	now := n.self.Now().UTC()
-	facts := n.factsWith(nil)
+func (rep *Reporter) diagnoseSelf() api.Diagnosis {
+	now := rep.Self.Now().UTC()
+	facts := rep.factsWith(nil)
 	facts.Past = nil
 	answers := []doctor.NodeReport{{Facts: facts, Asked: now, Answered: now}}
-	return doctor.Diagnose(doctor.Survey{Node: n.self.Config.Node.Name, Now: now, Answers: answers})
+	return doctor.Diagnose(doctor.Survey{Node: rep.Self.Config.Node.Name, Now: now, Answers: answers})
 }
 
 // factsWith returns the facts of this node, without its traffic. A node that states lacks counts as reachable.
-func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
-	status := n.statusWithoutUpstreams()
-	unfinished := n.unfinished()
-	upstreams, upstreamUses := n.upstreamFacts(unfinished.ClosedWays)
+func (rep *Reporter) factsWith(states map[string]reach.State) doctor.Facts {
+	status := rep.statusWithoutUpstreams()
+	unfinished := rep.Unfinished()
+	upstreams, upstreamUses := rep.upstreamFacts(unfinished.ClosedWays)
 	f := doctor.Facts{
-		Node:         n.self.Config.Node.Name,
-		Region:       n.self.Config.Node.Region,
-		Build:        n.self.Build,
+		Node:         rep.Self.Config.Node.Name,
+		Region:       rep.Self.Config.Node.Region,
+		Build:        rep.Self.Build,
 		Routes:       status.Routes,
 		Drift:        status.Drift,
 		Upstreams:    upstreams,
-		Members:      n.memberFacts(states),
+		Members:      rep.memberFacts(states),
 		Isolated:     status.Isolated,
-		Uses:         n.resourceUsage(upstreamUses),
-		Shedding:     n.report.Phase() == roster.Shedding,
-		Certificates: append(n.certificateFacts(), n.automaticCertificates(maxAutomatic)...),
+		Uses:         rep.resourceUsage(upstreamUses),
+		Shedding:     rep.Report.Phase() == roster.Shedding,
+		Certificates: rep.Certificates(maxAutomatic),
 		Unissued:     unissued(status.Certificates),
 	}
-	f.ListenerCertificates = n.listenerCertificates()
-	f.Trends, f.Errors = n.routeTrends().Facts(n.self.Now())
-	reuseFailures := n.plane.ReuseFailures()
+	f.ListenerCertificates = rep.listenerCertificates()
+	f.Trends, f.Errors = rep.routeTrends().Facts(rep.Self.Now())
+	reuseFailures := rep.Plane.ReuseFailures()
 	for i := range f.Upstreams {
 		f.Upstreams[i].ReuseFailsSince = reuseFailures[f.Upstreams[i].Name].UTC()
 	}
@@ -135,45 +135,45 @@ func (n *Node) factsWith(states map[string]reach.State) doctor.Facts {
 		f.OnDemandNames = status.Certificates.OnDemand
 		f.CAUnreachable = status.Certificates.Unreachable
 	}
-	for _, c := range n.mesh.UnreachableCallers() {
+	for _, c := range rep.Gossip.UnreachableCallers() {
 		f.Strays = append(f.Strays, doctor.Stray{Name: c.Name, Address: c.Addr, From: c.From})
 	}
 	f.Maintenance = status.MaintenanceHosts()
 	f.DrainedRegions = status.DrainedRegions()
-	f.DNS = n.dns.Facts(status.Listen)
-	f.HTTP3 = n.tableListeners.HTTP3Facts(maxFailures)
-	f.LimitWaits = n.frequentLimitWaits()
+	f.DNS = rep.DNS.Facts(status.Listen)
+	f.HTTP3 = rep.Listeners.HTTP3Facts(maxFailures)
+	f.LimitWaits = rep.frequentLimitWaits()
 	f.Sources = status.Sources
-	f.EmptyRegions = n.emptyRegions()
-	problems := n.features.problems()
+	f.EmptyRegions = rep.emptyRegions()
+	problems := rep.FeatureProblems()
 	f.FeatureProblems = problems[:min(len(problems), maxFailures)]
-	unusable := n.secrets.Problems()
+	unusable := rep.Secrets.Problems()
 	f.UnusableSecrets = unusable[:min(len(unusable), maxFailures)]
-	f.TenantClashes = n.tenants.Clashes(maxFailures)
-	f.UnservedTenants = n.tenants.Unserved(n.routes.Table(), maxFailures)
-	f.Unverified = unverified(n.routes.Table())
-	f.Keys, f.Sealed = n.keys.Usage(n.self.Now().UTC())
-	f.Started = n.self.Started.UTC()
+	f.TenantClashes = rep.Tenants.Clashes(maxFailures)
+	f.UnservedTenants = rep.Tenants.Unserved(rep.Routes.Table(), maxFailures)
+	f.Unverified = unverified(rep.Routes.Table())
+	f.Keys, f.Sealed = rep.Keys.Usage(rep.Self.Now().UTC())
+	f.Started = rep.Self.Started.UTC()
 	f.Unfinished = unfinished
-	if e := n.enrollment; e != nil {
+	if e := rep.Enrollment; e != nil {
 		f.Enrolled = true
 		f.RenewalError = e.RenewalError()
 		f.Unfinished.Revoking = e.Revoking()
 	}
-	f.RPC = n.addresses.All().RPC
-	if past := n.findings.past.Load(); past != nil {
+	f.RPC = rep.Addresses.All().RPC
+	if past := rep.findings.past.Load(); past != nil {
 		f.Past = *past
 	}
-	f.OpenRPC = len(f.Keys) > 0 && n.self.Config.Gossip.RPCAuth == "" && f.RPC != ""
-	f.Clock = n.self.Now().UTC() // last, because the calls above take time
+	f.OpenRPC = len(f.Keys) > 0 && rep.Self.Config.Gossip.RPCAuth == "" && f.RPC != ""
+	f.Clock = rep.Self.Now().UTC() // last, because the calls above take time
 	return f
 }
 
 // upstreamFacts returns the facts of all upstreams, and the limits that they are close to.
-func (n *Node) upstreamFacts(closed []doctor.ClosedRegion) (all []doctor.Upstream, uses []doctor.Use) {
-	table := n.routes.Table()
+func (rep *Reporter) upstreamFacts(closed []doctor.ClosedRegion) (all []doctor.Upstream, uses []doctor.Use) {
+	table := rep.Routes.Table()
 	all = make([]doctor.Upstream, 0, len(table.CompiledUpstreams()))
-	for u := range n.eachUpstream(closed) {
+	for u := range rep.eachUpstream(closed) {
 		service := table.CompiledUpstream(u.Name)
 		all = append(all, factsOfUpstream(u, service, closed))
 		if service != nil { // otherwise the table has changed meanwhile
@@ -243,10 +243,10 @@ func problemCount(u doctor.Upstream) int {
 	return count
 }
 
-func (n *Node) memberFacts(states map[string]reach.State) []doctor.Member {
+func (rep *Reporter) memberFacts(states map[string]reach.State) []doctor.Member {
 	all := []doctor.Member{}
-	members := n.mesh.Members()
-	ports := n.reach.States(time.Now())
+	members := rep.Gossip.Members()
+	ports := rep.Reach.States(time.Now())
 	alive := map[string]string{} // names by address
 	for _, m := range members {
 		if m.Status == api.MemberAlive {
@@ -267,7 +267,7 @@ func (n *Node) memberFacts(states map[string]reach.State) []doctor.Member {
 			Reached: m.Status != api.MemberAlive || states[m.Name] < reach.Silent,
 			Heard:   -1,
 		}
-		if heard := n.mesh.SinceLastPacket(m.Name); heard >= 0 {
+		if heard := rep.Gossip.SinceLastPacket(m.Name); heard >= 0 {
 			seen.Heard = heard.Seconds()
 		}
 		if m.Status == api.MemberFailed {
@@ -280,24 +280,24 @@ func (n *Node) memberFacts(states map[string]reach.State) []doctor.Member {
 }
 
 // resourceUsage returns how much of each resource is used. It ends with the given usage of upstreams.
-func (n *Node) resourceUsage(upstreams []doctor.Use) []doctor.Use {
-	load := n.plane.Load()
+func (rep *Reporter) resourceUsage(upstreams []doctor.Use) []doctor.Use {
+	load := rep.Plane.Load()
 	open, files := machine.Descriptors()
 	memory, most := machine.CgroupMemory(os.DirFS("/"))
 	heap, bound := machine.HeapMemory()
-	held, budget := n.plane.Memory()
-	users, remembered := n.limiter.Remembered()
+	held, budget := rep.Plane.Memory()
+	users, remembered := rep.Limits.Limiter.Remembered()
 	all := []doctor.Use{
-		{What: doctor.CPU, Used: n.report.Load().CPU, Limit: 1},
+		{What: doctor.CPU, Used: rep.Report.Load().CPU, Limit: 1},
 		{What: doctor.Memory, Used: memory, Limit: most},
 		{What: doctor.Heap, Used: heap, Limit: bound},
 		{What: doctor.MemoryBudget, Used: float64(held), Limit: float64(budget)},
 		{What: doctor.Descriptors, Used: float64(open), Limit: float64(files)},
-		{What: doctor.Connections, Used: float64(load.Clients), Limit: float64(n.plane.MaxConns())},
-		{What: doctor.Requests, Used: float64(load.Inflight), Limit: float64(n.self.Live.Load().MaxInflight)},
+		{What: doctor.Connections, Used: float64(load.Clients), Limit: float64(rep.Plane.MaxConns())},
+		{What: doctor.Requests, Used: float64(load.Inflight), Limit: float64(rep.Self.Live.Load().MaxInflight)},
 		{What: doctor.LimitUsers, Used: float64(users), Limit: float64(remembered)},
 	}
-	all = append(all, n.limiterShortages()...)
+	all = append(all, rep.limiterShortages()...)
 	all = append(all, upstreams...)
 	return all[:min(len(all), maxUpstreams)]
 }
@@ -327,8 +327,8 @@ func upstreamUsage(u api.Upstream, service *routetable.CompiledUpstream) (all []
 }
 
 // limiterShortages returns the resources that the limiter has recently run out of.
-func (n *Node) limiterShortages() (all []doctor.Use) {
-	traffic, keys := n.limiter.ShortOf(doctor.Recent)
+func (rep *Reporter) limiterShortages() (all []doctor.Use) {
+	traffic, keys := rep.Limits.Limiter.ShortOf(doctor.Recent)
 	if traffic {
 		const budget = quota.DefaultEgressBudget
 		all = append(all, doctor.Use{What: doctor.LimitTraffic, Used: budget, Limit: budget})
@@ -340,8 +340,8 @@ func (n *Node) limiterShortages() (all []doctor.Use) {
 }
 
 // frequentLimitWaits returns the first limits that often make requests wait.
-func (n *Node) frequentLimitWaits() (all []limitwaits.Frequent) {
-	for _, l := range n.plane.Limits() {
+func (rep *Reporter) frequentLimitWaits() (all []limitwaits.Frequent) {
+	for _, l := range rep.Plane.Limits() {
 		if w := l.Waits; w.Recent.IsFrequent() && len(all) < maxFailures {
 			all = append(all, limitwaits.Frequent{Limit: l.Name, IsLongQuota: w.IsLongQuota, Recent: w.Recent})
 		}
@@ -360,22 +360,27 @@ func unverified(t *routetable.Table) (upstreams []string) {
 	return upstreams
 }
 
-func (n *Node) certificateFacts() []doctor.Certificate {
+// Certificates returns the certificates that this node uses, with at most mostAutomatic of the certificates by ACME.
+func (rep *Reporter) Certificates(mostAutomatic int) []doctor.Certificate {
+	return append(rep.certificateFacts(), rep.automaticCertificates(mostAutomatic)...)
+}
+
+func (rep *Reporter) certificateFacts() []doctor.Certificate {
 	all := []doctor.Certificate{}
-	for _, leaf := range n.tableListeners.Certificates() {
+	for _, leaf := range rep.Listeners.Certificates() {
 		all = append(all, certificateOf("https", leaf))
 	}
-	if own, roots := n.meshTLS.Certificates(); own != nil {
+	if own, roots := rep.MeshTLS.Certificates(); own != nil {
 		mesh := certificateOf("mesh", own)
-		if n.enrollment != nil {
-			mesh.Renew = n.enrollment.RenewalTime(own)
+		if rep.Enrollment != nil {
+			mesh.Renew = rep.Enrollment.RenewalTime(own)
 		}
 		all = append(all, mesh)
 		for _, ca := range roots {
 			all = append(all, certificateOf("mesh_ca", ca))
 		}
 	}
-	for _, u := range n.plane.UpstreamCertificates() {
+	for _, u := range rep.Plane.UpstreamCertificates() {
 		for _, c := range u.Theirs {
 			all = append(all, certificateOf(doctor.OfUpstream+u.Upstream, c))
 		}
@@ -387,11 +392,11 @@ func (n *Node) certificateFacts() []doctor.Certificate {
 }
 
 // automaticCertificates returns the certificates by ACME that have to be replaced first.
-func (n *Node) automaticCertificates(most int) (all []doctor.Certificate) {
-	if n.automatic.Automatic == nil {
+func (rep *Reporter) automaticCertificates(most int) (all []doctor.Certificate) {
+	if rep.ACME.Automatic == nil {
 		return nil
 	}
-	for name, c := range n.automatic.Automatic.Lives() {
+	for name, c := range rep.ACME.Automatic.Lives() {
 		all = append(all, doctor.Certificate{
 			Use:   doctor.ByACME,
 			Names: name,
@@ -420,9 +425,9 @@ func unissued(all *api.Certificates) (failed []api.Certificate) {
 }
 
 // listenerCertificates returns doctor.Facts.ListenerCertificates.
-func (n *Node) listenerCertificates() map[string][]string {
+func (rep *Reporter) listenerCertificates() map[string][]string {
 	all := map[string][]string{}
-	for listener, leaves := range n.tableListeners.CertificatesByListener() {
+	for listener, leaves := range rep.Listeners.CertificatesByListener() {
 		for _, leaf := range leaves {
 			all[listener] = append(all[listener], certificateFingerprint(leaf))
 		}

@@ -1,4 +1,4 @@
-package node
+package usage
 
 import (
 	"errors"
@@ -15,7 +15,7 @@ import (
 const maxExtra = 1 << 40
 
 // extraCall returns the admin call that raises a tenant's monthly quota for one period.
-func (n *Node) extraCall() admincalls.Call {
+func (a Admin) extraCall() admincalls.Call {
 	return admincalls.Call{
 		Pattern: "POST /v1/tenants/{name}/usage/extra", ID: "setTenantExtra",
 		Roles: admincalls.Write | admincalls.Tenants,
@@ -32,17 +32,17 @@ func (n *Node) extraCall() admincalls.Call {
 			507: admincalls.DiskFull,
 		},
 		Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.TenantExtra) (api.TenantQuota, error) {
-			return n.setTenantExtra(r.PathValue("name"), ask, r.Caller.Name)
+			return a.setTenantExtra(r.PathValue("name"), ask, r.Caller.Name)
 		}),
 	}
 }
 
-func (n *Node) setTenantExtra(name string, ask api.TenantExtra, by string) (api.TenantQuota, error) {
+func (a Admin) setTenantExtra(name string, ask api.TenantExtra, by string) (api.TenantQuota, error) {
 	if ask.Amount == nil || *ask.Amount < 0 || *ask.Amount > maxExtra {
 		return api.TenantQuota{}, api.NewProblem(http.StatusUnprocessableEntity,
 			"amount: expected a whole number from 0 to %d", int64(maxExtra))
 	}
-	usage, err := n.knownTenantUsage(name)
+	usage, err := a.knownTenantUsage(name)
 	if err != nil {
 		return api.TenantQuota{}, err
 	}
@@ -50,18 +50,18 @@ func (n *Node) setTenantExtra(name string, ask api.TenantExtra, by string) (api.
 	if err != nil {
 		return api.TenantQuota{}, err
 	}
-	switch err := n.limitState.Books().SetExtra(key, *ask.Amount); {
+	switch err := a.Books.SetExtra(key, *ask.Amount); {
 	case errors.Is(err, ledger.ErrTooManyExtras):
 		return api.TenantQuota{}, api.NewProblem(http.StatusConflict, "nothing was changed: %v", err)
 	case err != nil:
 		return api.TenantQuota{}, saved.Problem("limit "+ask.Limit, err)
 	}
-	n.self.Log.Info().
+	a.Limits.Log.Info().
 		Str("tenant", name).
 		Str("name", ask.Limit).
 		Int64("amount", *ask.Amount).
 		Str("by", by).
 		Msg("extra amount set")
-	usage, err = n.knownTenantUsage(name)
+	usage, err = a.knownTenantUsage(name)
 	return usage.Quota(ask.Limit), err
 }

@@ -1,4 +1,4 @@
-package node
+package usage
 
 import (
 	"context"
@@ -12,31 +12,32 @@ import (
 )
 
 const (
-	// tenantUsageService is the service by which nodes ask each other for a tenant's usage. The request is the tenant's
+	// Service is the service by which nodes ask each other for a tenant's usage. The request is the tenant's
 	// name, and the response is a JSON api.TenantUsage.
-	tenantUsageService = "tenant-usage"
+	Service = "tenant-usage"
 
 	// tenantUsageTimeout is short, because a customer may be waiting. A count that only a silent node knows is left out.
 	tenantUsageTimeout = 2 * time.Second
 )
 
-// TenantUsage returns what a tenant of either kind has used of its quotas. Errors are *api.Problem.
-func (n *Node) TenantUsage(ctx context.Context, name string) (api.TenantUsage, error) {
-	usage, err := n.knownTenantUsage(name)
+// tenantUsage returns what a tenant of either kind has used of its quotas. Errors are *api.Problem.
+func (a Admin) tenantUsage(ctx context.Context, name string) (api.TenantUsage, error) {
+	usage, err := a.knownTenantUsage(name)
 	if err != nil || !usage.NeedsHomes() {
 		return usage.TenantUsage, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, tenantUsageTimeout)
 	defer cancel()
-	answers, _ := calls.Decode[api.TenantUsage](n.calls.CallLive(ctx, tenantUsageService, []byte(name)))
-	for _, a := range answers {
-		usage.Add(a.Value)
+	answers, _ := calls.Decode[api.TenantUsage](a.CallLive(ctx, Service, []byte(name)))
+	for _, answer := range answers {
+		usage.Add(answer.Value)
 	}
 	return usage.TenantUsage, nil
 }
 
-func (n *Node) serveTenantUsage(name []byte) ([]byte, error) {
-	usage, err := n.knownTenantUsage(string(name))
+// Serve answers a call of Service.
+func (a Admin) Serve(name []byte) ([]byte, error) {
+	usage, err := a.knownTenantUsage(string(name))
 	if err != nil {
 		return nil, err
 	}
@@ -44,12 +45,12 @@ func (n *Node) serveTenantUsage(name []byte) ([]byte, error) {
 }
 
 // knownTenantUsage returns a tenant's usage without asking other nodes.
-func (n *Node) knownTenantUsage(name string) (limits.TenantUsage, error) {
-	tenant := n.tenants.FindInService(n.routes.Table(), name)
+func (a Admin) knownTenantUsage(name string) (limits.TenantUsage, error) {
+	tenant := a.Limits.FindTenant(name)
 	if tenant == nil {
 		return limits.TenantUsage{}, unknownTenant(name)
 	}
-	return n.limiter.TenantUsage(n.routes.Table(), tenant), nil
+	return a.Limits.Limiter.TenantUsage(a.Limits.Table(), tenant), nil
 }
 
 func unknownTenant(name string) error {

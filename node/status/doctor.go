@@ -1,4 +1,4 @@
-package node
+package status
 
 import (
 	"cmp"
@@ -12,19 +12,19 @@ import (
 	"github.com/meshgw/meshgw/node/members/roster"
 )
 
-// factsService is called by other nodes: it returns the doctor.Facts of this node.
-const factsService = "facts"
+// FactsService is called by other nodes: it returns the doctor.Facts of this node.
+const FactsService = "facts"
 
 // Doctor collects the facts of all nodes and returns a diagnosis.
-func (n *Node) Doctor(ctx context.Context) api.Diagnosis {
-	now := n.self.Now().UTC()
-	round := survey(n.members, n.calls.CallSupported(ctx, factsService, nil))
-	round.Node = n.self.Config.Node.Name
+func (rep *Reporter) Doctor(ctx context.Context) api.Diagnosis {
+	now := rep.Self.Now().UTC()
+	round := survey(rep.Members, rep.Caller.CallSupported(ctx, FactsService, nil))
+	round.Node = rep.Self.Config.Node.Name
 	round.Now = now
 	return doctor.Diagnose(round)
 }
 
-// survey sorts the results of factsService, and adds what gossip knows about the nodes whose facts are missing.
+// survey sorts the results of FactsService, and adds what gossip knows about the nodes whose facts are missing.
 func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
 	answers, unanswered := calls.Decode[doctor.Facts](results)
 	for _, a := range answers {
