@@ -107,7 +107,10 @@ func (n *Node) limitAdmin() limits.Admin {
 		},
 		Decisions: func() (all []api.Limit) {
 			for _, l := range n.plane.Limits() {
-				all = append(all, api.Limit{Name: l.Name, Allowed: l.Allowed, Refused: l.Refused, WouldRefuse: l.WouldRefuse})
+				all = append(
+					all,
+					api.Limit{Name: l.Name, Allowed: l.Allowed, Refused: l.Refused, WouldRefuse: l.WouldRefuse},
+				)
 			}
 			return all
 		},
@@ -118,7 +121,12 @@ func (n *Node) limitAdmin() limits.Admin {
 }
 
 func (n *Node) usageAdmin() usage.Admin {
-	return usage.Admin{Limits: n.limitAdmin(), Books: n.limitState.Books(), Stored: n.tenants, CallLive: n.calls.CallLive}
+	return usage.Admin{
+		Limits:   n.limitAdmin(),
+		Books:    n.limitState.Books(),
+		Stored:   n.tenants,
+		CallLive: n.calls.CallLive,
+	}
 }
 
 func (n *Node) eventLog() traffic.EventLog {

@@ -137,5 +137,7 @@ func (c Call) Invoke(r *http.Request, caller string, decode func(into any) error
 	if err != nil {
 		return nil, err
 	}
-	return c.Handle(&Request{Request: r, Caller: api.Caller{Name: caller}, Query: query, Decode: decode, DecodeOptional: decode})
+	return c.Handle(
+		&Request{Request: r, Caller: api.Caller{Name: caller}, Query: query, Decode: decode, DecodeOptional: decode},
+	)
 }

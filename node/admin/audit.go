@@ -7,6 +7,8 @@ import (
 	"github.com/rs/zerolog"
 )
 
+const renewSetsPath = "/v1/endpoint-sets/renew"
+
 // limitRejectionLog limits the log lines about rejected requests, because any client can cause
 // them.
 func limitRejectionLog(log zerolog.Logger) zerolog.Logger {
@@ -48,5 +50,3 @@ func (w *statusWriter) WriteHeader(status int) {
 
 // Unwrap implements the interface that http.ResponseController uses.
 func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
-
-const renewSetsPath = "/v1/endpoint-sets/renew"

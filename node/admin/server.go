@@ -71,7 +71,8 @@ type Routes interface {
 	// Document returns the route table as a route file, YAML or JSON. version is VERSION
 	// or VERSION@NODE; empty is the current table.
 	Document(version string, asJSON bool) (doc []byte, of api.RoutesVersion, err error)
-	// Review checks a route file, YAML or JSON, and returns the warnings. Of the options, only Restricted and Source count.
+	// Review checks a route file, YAML or JSON, and returns the warnings. Of the options, only Restricted and
+	// Source count.
 	Review(doc []byte, o api.ApplyOptions) ([]api.Mistake, error)
 	// Apply applies a route file. It ignores Wait and Timeout, which the server handles. With
 	// Strict it returns status 409 if a node could not serve all of it.
@@ -97,9 +98,8 @@ type Routes interface {
 	// CheckMesh asks all nodes whether they could serve the table after Apply. It changes nothing. It may
 	// block, but returns when ctx ends.
 	CheckMesh(ctx context.Context, doc []byte, o api.ApplyOptions) (api.RoutesCheck, error)
-	// Retry serves the changes that were set aside because they ended the process.
-	// It returns an *api.Problem with status 409 if
-	// there are none.
+	// Retry serves the changes that were set aside because they ended the process. It returns an *api.Problem
+	// with status 409 if there are none.
 	Retry() error
 	// Undo takes back what a version changed, and keeps later edits. It returns an *api.Problem with
 	// status 409 if they changed the same objects.

@@ -59,7 +59,12 @@ func (a *Manager) Calls(self func() api.Node) []admincalls.Call {
 }
 
 // rotateNode drains or undrains the named node, and returns its new state. It takes a few seconds at most.
-func (a *Manager) rotateNode(ctx context.Context, name string, ask roster.DrainRequest, self func() api.Node) (api.Node, error) {
+func (a *Manager) rotateNode(
+	ctx context.Context,
+	name string,
+	ask roster.DrainRequest,
+	self func() api.Node,
+) (api.Node, error) {
 	if name == a.self.Config.Node.Name {
 		if err := a.Rotate(ask); err != nil {
 			return api.Node{}, api.NewProblem(http.StatusConflict, "%s: %v", name, err)

@@ -84,7 +84,6 @@ func stampOf(version string) (crdt.Stamp, error) {
 	return stamp, nil
 }
 
-
 // Review checks a route file without changing anything, and returns the warnings about all its objects. That includes
 // the objects that the table already has, about which Apply does not warn again.
 func (r *Routes) Review(doc []byte, o api.ApplyOptions) ([]api.Mistake, error) {

@@ -248,7 +248,9 @@ func changeTenant[Ask any](change tenantChange[Ask]) admincalls.Handler {
 	}
 }
 
-func withoutBody(change func(context.Context, string, api.TenantOptions) (api.TenantChange, error)) tenantChange[struct{}] {
+func withoutBody(
+	change func(context.Context, string, api.TenantOptions) (api.TenantChange, error),
+) tenantChange[struct{}] {
 	return func(ctx context.Context, name string, _ struct{}, o api.TenantOptions) (api.TenantChange, error) {
 		return change(ctx, name, o)
 	}

@@ -30,8 +30,7 @@ type Config struct {
 	Call func(ctx context.Context, node, service string, request []byte) (calls.Result, error)
 }
 
-// Reports tell of the requests of clients, to one node or all. They implement
-// the traffic reports of admin.Node, and are safe for concurrent use.
+// Reports tell of the requests of clients, to one node or all. They are safe for concurrent use.
 type Reports struct {
 	cfg     Config
 	traffic *telemetry.Traffic
