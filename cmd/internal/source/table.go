@@ -85,8 +85,7 @@ func (t *Table) write(
 	// skipped if the listeners are unchanged.
 	force := !t.CheckAlways && inMesh != nil && reflect.DeepEqual(spec.Listeners, inMesh.Listeners)
 	if changed, deleted := changesSince(inMesh, &spec); changed != nil {
-		// If the mesh rejects the changes, the whole table follows. Someone else may have edited the table, or the
-		// node may run a release that does not accept deletions.
+		// If the mesh rejects the changes, the whole table follows. Someone else may have edited the table.
 		o := api.ApplyOptions{Force: force, Partial: true, Delete: deleted, IfMatch: api.ETag(t.version, t.digest)}
 		if problem, err := t.send(ctx, changed, o); problem == nil {
 			return nil, err

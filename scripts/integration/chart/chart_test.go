@@ -22,7 +22,6 @@ func TestTheChart(t *testing.T) {
 				{"HTTP3 never costs the TCP port", turnHTTP3},
 				{"Policies outlive the release", keepPolicies},
 				{"values of 0.6.0 keep working", upgradeOldValues},
-				{"reused values never cost the security defaults", reuseOldDefaults},
 				{"a new pod joins after a key rotation", rotateKey},
 				{"each node gets its own address", giveAddresses},
 				{"values that cannot form a mesh are refused", refuseBrokenMeshes},
@@ -217,46 +216,22 @@ func keepPolicies(c cluster) {
 
 // upgradeOldValues checks that an upgrade ends with the objects of a new installation.
 func upgradeOldValues(c cluster) {
-	old := c
-	old.helmBin = filepath.Join(*lab, "helm3/bin/helm")
 	for _, test := range []struct {
-		installer cluster
-		values    string
-		flags     []string
+		values string
+		flags  []string
 	}{
-		{c, "{tls: web, http3: true, meshCertificates: certs, kubernetes: {enabled: true}}", nil},
-		{c, "{region: us, kubernetes: {enabled: true}}", []string{"--reuse-values"}},
-		{c, "{image: {tag: 0.6.0}, settings: {MESHGW_RPC_AUTH: key}}", nil},
-		{old, "settings: {MESHGW_PROFILE: lan, MESHGW_ADVERTISE: 192.0.2.1}", nil}, // Helm 4 cannot install it
+		{"{tls: web, http3: true, meshCertificates: certs, kubernetes: {enabled: true}}", nil},
+		{"{region: us, kubernetes: {enabled: true}}", []string{"--reuse-values"}},
 	} {
 		c.upgrade(currentChart, test.values)
 		want := c.specs()
 		c.uninstall()
 		c.kubectl("delete", policyDefinition, "--ignore-not-found")
-		test.installer.upgrade(oldChart(), test.values)
+		c.upgrade(oldChart(), test.values)
 		c.upgrade(currentChart, test.values, test.flags...)
-		if got := strings.ReplaceAll(c.specs(), `"meshgw-node"`, `"meshgw"`); got != want {
+		if got := c.specs(); got != want {
 			c.t.Errorf("%s: got\n%s\nwant\n%s", test.values, got, want)
 		}
 		c.uninstall()
-	}
-}
-
-// reuseOldDefaults sets values whose defaults are missing from a release of 0.6.0.
-func reuseOldDefaults(c cluster) {
-	c.upgrade(oldChart(), "")
-	c.upgrade(currentChart, "", "--reuse-values")
-	const user = "podSecurityContext: {runAsUser: 7}"
-	for _, values := range []string{user, "securityContext: {runAsUser: 7}", "kubernetes: {resources: {limits: {cpu: 1}}}"} {
-		err := c.tryUpgrade(currentChart, values, "--reuse-values")
-		if err == nil || !strings.Contains(err.Error(), "--reset-then-reuse-values") {
-			c.t.Errorf("%s: got %v, want a refusal with advice", values, err)
-		}
-	}
-	c.upgrade(currentChart, user, "--reset-then-reuse-values")
-	c.upgrade(currentChart, "podSecurityContext: {runAsGroup: 8}", "--reuse-values")
-	const want = `"fsGroup":65532,"runAsGroup":8,"runAsNonRoot":true,"runAsUser":7`
-	if got := c.specs(); !strings.Contains(got, want) {
-		c.t.Errorf("want %s, got:\n%s", want, got)
 	}
 }

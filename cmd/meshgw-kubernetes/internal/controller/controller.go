@@ -99,9 +99,6 @@ func (c *Controller) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := defined.dropForbidden(ctx, w.cluster); err != nil {
-		return err
-	}
 	kinds := kinds{definitions: defined, ingresses: len(c.Groups) > 0}
 	if len(missing) > 0 {
 		slog.Info("some kinds are not served until their custom resource definitions are installed", "kinds", missing)
@@ -208,9 +205,6 @@ func (w *writer) writeMesh(ctx context.Context, objects client.Reader) (cluster 
 	}
 	v.plan = derive.From(cluster, w.settings)
 	if w.ingresses != nil {
-		if w.ingresses.lacksByStatus, err = w.mesh.LacksByStatus(ctx, time.Now()); err != nil {
-			return nil, v, err
-		}
 		if v.ingress, err = w.ingresses.add(ctx, objects, v.plan, cluster); err != nil {
 			return nil, v, err
 		}

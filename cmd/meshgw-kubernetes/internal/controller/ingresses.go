@@ -42,8 +42,6 @@ type ingresses struct {
 	hasClasses  bool                  // the controller may list IngressClasses
 	logged      []ingress.Note        // the notes about the ConfigMap and the options that were logged
 	unshared    []ingress.Unshared    // the reports without an Ingress that were logged
-
-	lacksByStatus bool // as in ingress.Cluster
 }
 
 // newIngresses prepares to serve Ingresses. The role of an older installation may not allow reading IngressClasses,
@@ -108,7 +106,6 @@ func (i *ingresses) add(
 			Services:       c.Services,
 			Slices:         c.Slices,
 			RemoteSets:     c.RemoteSets,
-			LacksByStatus:  i.lacksByStatus,
 		})
 		for _, n := range result.ConfigNotes() {
 			if n.Impact > ingress.NoEffect && !slices.Contains(i.logged, n) {

@@ -3,16 +3,12 @@ package controller
 import (
 	"context"
 	"errors"
-	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
@@ -70,31 +66,6 @@ func findDefinitions(config *rest.Config) (found definitions, missing []string, 
 		}
 	}
 	return found, missing, nil
-}
-
-// dropForbidden stops serving TCPRoutes and TLSRoutes if the controller may not read them. The role of version 0.3.0 does
-// not allow that, and a watch that never starts would hold up all other kinds.
-func (d *definitions) dropForbidden(ctx context.Context, cluster client.Reader) error {
-	optional := map[client.ObjectList]*bool{
-		new(gateway.TCPRouteList): &d.tcpRoutes,
-		new(gateway.TLSRouteList): &d.tlsRoutes,
-	}
-	for list, isServed := range optional {
-		if !*isServed {
-			continue
-		}
-		switch err := cluster.List(ctx, list, client.Limit(1)); {
-		case apierrors.IsForbidden(err):
-			slog.Warn(
-				"a kind of route is not served: update the controller's ClusterRole, and restart the controller",
-				"error", err.Error(),
-			)
-			*isServed = false
-		case err != nil:
-			return fmt.Errorf("list %T: %w", list, err)
-		}
-	}
-	return nil
 }
 
 // awaitDefinitions returns errNewDefinitions as soon as the cluster has one of the missing kinds, or nil when ctx ends.

@@ -223,7 +223,7 @@ func (t *translation) addResponse(name, value string, always bool) {
 	delete(forSuccesses, name)
 	delete(ops.Add, name)
 	switch {
-	case !always && !t.lacksByStatus && name != "content-encoding": // by_status cannot change that header
+	case !always && name != "content-encoding": // by_status cannot change that header
 		forSuccesses[name] = value
 	case ops.Add == nil:
 		ops.Add = map[string]string{name: value}

@@ -41,34 +41,29 @@ func TestAnnotationsAndSettingsBecomeKeysOfTheTable(t *testing.T) {
 	}
 }
 
-func TestAddHeaderWithoutAlwaysLeavesErrorsAloneOnceAllNodesKnowByStatus(t *testing.T) {
+func TestAddHeaderWithoutAlwaysLeavesErrorsAlone(t *testing.T) {
 	t.Parallel()
 	const snippet = `configuration-snippet: 'add_header Cache-Control max-age=9; add_header X-A a always;'`
-	for lacksByStatus, want := range map[bool][]string{
-		false: {`"add":{"x-a":"a"}`, `"by_status":[{"statuses":["2xx","3xx"],"add":{"cache-control":"max-age=9"}}]`},
-		true:  {`"add":{"cache-control":"max-age=9","x-a":"a"}`},
-	} {
-		c := &ingress.Cluster{LacksByStatus: lacksByStatus}
-		addService(t, c, "web", "http")
-		c.ConfigMaps = []corev1.ConfigMap{{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "nginx", Name: "config"},
-			Data:       map[string]string{"allow-snippet-annotations": "true"},
-		}}
-		c.Ingresses = append(c.Ingresses, newIngress(t, "shop", "shop.test", snippet, "/ web Prefix"))
-		translator := ingress.Translator{Settings: ingress.Settings{
-			Settings: derive.Settings{Region: "eu", Namespace: "meshgw"},
-			Options:  ingress.Options{Classes: []string{"nginx"}, Config: "nginx/config"},
-		}}
-		plan := derive.NewPlan()
-		translator.Add(plan, c)
-		file, err := routefile.EncodeCompactJSON(plan.Table)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, part := range want {
-			if !strings.Contains(string(file), part) || strings.Contains(string(file), "by_status") == lacksByStatus {
-				t.Errorf("if a node lacks by_status is %v: got %s, want %s", lacksByStatus, file, part)
-			}
+	c := new(ingress.Cluster)
+	addService(t, c, "web", "http")
+	c.ConfigMaps = []corev1.ConfigMap{{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "nginx", Name: "config"},
+		Data:       map[string]string{"allow-snippet-annotations": "true"},
+	}}
+	c.Ingresses = append(c.Ingresses, newIngress(t, "shop", "shop.test", snippet, "/ web Prefix"))
+	translator := ingress.Translator{Settings: ingress.Settings{
+		Settings: derive.Settings{Region: "eu", Namespace: "meshgw"},
+		Options:  ingress.Options{Classes: []string{"nginx"}, Config: "nginx/config"},
+	}}
+	plan := derive.NewPlan()
+	translator.Add(plan, c)
+	file, err := routefile.EncodeCompactJSON(plan.Table)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`"add":{"x-a":"a"}`, `"by_status":[{"statuses":["2xx","3xx"],"add":{"cache-control":"max-age=9"}}]`} {
+		if !strings.Contains(string(file), want) {
+			t.Errorf("got %s, want %s", file, want)
 		}
 	}
 }

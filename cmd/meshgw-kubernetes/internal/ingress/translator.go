@@ -34,9 +34,6 @@ type Cluster struct {
 	Secrets        []corev1.Secret
 	ConfigMaps     []corev1.ConfigMap
 	RemoteSets     map[string]bool // see derive.Cluster
-
-	// LacksByStatus says that a node of the mesh does not know response_headers.by_status yet.
-	LacksByStatus bool
 }
 
 // Translator translates Ingresses. It is not safe for concurrent use.
@@ -75,8 +72,6 @@ type builder struct {
 	cookiePaths map[string]string       // the path of each upstream's sticky cookie
 	remoteSets  map[string]bool
 	unshared    map[Unshared]bool
-
-	lacksByStatus bool // as in Cluster
 }
 
 // Add translates the Ingresses, and adds the result to a plan.
@@ -119,8 +114,6 @@ func newBuilder(t *Translator, to *derive.Plan, c *Cluster) *builder {
 		secrets:     byKey(c.Secrets),
 		configMaps:  byKey(c.ConfigMaps),
 		slices:      map[string][]*discoveryv1.EndpointSlice{},
-
-		lacksByStatus: c.LacksByStatus,
 	}
 	for i := range c.Slices {
 		service := c.Slices[i].Namespace + "/" + c.Slices[i].Labels[discoveryv1.LabelServiceName]

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -32,9 +31,8 @@ type Mesh struct {
 	table    source.Table
 	compared time.Time
 
-	remoteSets    map[string]bool
-	nameCheck     nameCheck
-	lacksByStatus bool // see LacksByStatus
+	remoteSets map[string]bool
+	nameCheck  nameCheck
 }
 
 // ErrMoved means that the node's region or the token's name has changed since Open. The names of all objects depend on
@@ -104,13 +102,6 @@ func (m *Mesh) Write(ctx context.Context, now time.Time, plan *derive.Plan) (ref
 	return refused, m.secrets.RemoveOthers(ctx, plan.Secrets)
 }
 
-// LacksByStatus reports whether a node runs a release that does not know response_headers.by_status. A failed node counts
-// too, because it would respond with 503 to such routes when it returns.
-func (m *Mesh) LacksByStatus(ctx context.Context, now time.Time) (bool, error) {
-	err := m.refresh(ctx, now)
-	return m.lacksByStatus, err
-}
-
 // RemoteSets returns the names of the endpoint sets in which another region has a part, as of the last comparison with
 // the mesh. The caller must not modify the result.
 func (m *Mesh) RemoteSets(ctx context.Context, now time.Time) (map[string]bool, error) {
@@ -173,17 +164,17 @@ func (m *Mesh) compare(ctx context.Context) error {
 		}
 	}
 	m.table.Compare(source.OwnNode(&all).Routes.Digest)
-	m.table.OlderNode = nodeBefore(&all, version.Number, api.MemberAlive)
-	m.lacksByStatus = nodeBefore(&all, "0.9.0", api.MemberAlive, api.MemberLeaving, api.MemberFailed) != ""
+	m.table.OlderNode = olderNode(&all)
 	return nil
 }
 
-// nodeBefore returns the name of a node that has one of the statuses and a minor version below that of a release, or "".
-func nodeBefore(all *api.Mesh, release string, statuses ...string) string {
-	bound := utilversion.MustParseMajorMinor(release)
+// olderNode returns the name of a live node whose minor version is below this program's, or "". The version decides,
+// because any release can add keys to the route file.
+func olderNode(all *api.Mesh) string {
+	bound := utilversion.MustParseMajorMinor(version.Number)
 	for _, member := range all.Members {
 		v, err := utilversion.ParseMajorMinor(member.Node.Version)
-		if err == nil && v.LessThan(bound) && slices.Contains(statuses, member.Status) {
+		if err == nil && v.LessThan(bound) && member.Status == api.MemberAlive {
 			return member.Node.Name
 		}
 	}

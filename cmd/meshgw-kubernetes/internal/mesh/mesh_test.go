@@ -75,12 +75,6 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (n *node) apply(r *http.Request, body []byte) any {
 	isPartial := r.URL.Query().Has("partial")
-	if isPartial && n.version == "0.3.0" {
-		return api.NewProblem(http.StatusBadRequest, "?partial=true: unknown parameter")
-	}
-	if r.URL.Query().Has("delete") && n.version == "0.6.0" {
-		return api.NewProblem(http.StatusBadRequest, "?delete: unknown parameter")
-	}
 	deleted := strings.Split(r.URL.Query().Get("delete"), ",")
 	if isPartial && r.Header.Get("If-Match") != api.ETag(7, n.digest) {
 		return api.NewProblem(http.StatusPreconditionFailed, "the table has changed")
@@ -231,8 +225,29 @@ func TestOnlyTheChangedObjectsOfATableAreSent(t *testing.T) {
 	}
 }
 
-// After a rollback, a node of version 0.3.0 answers before the controller has seen it among the members.
-func TestANodeThatRejectsAPartialChangeGetsTheWholeTable(t *testing.T) {
+func TestDeletionsThatAreTooManyToNameAreSentAsTheWholeTable(t *testing.T) {
+	t.Parallel()
+	n := new(node)
+	m := open(t, n)
+	var routes []routetable.Route
+	for i := range 1000 {
+		name := fmt.Sprint("r", i)
+		ok := &routetable.Respond{Status: 200}
+		routes = append(routes, routetable.Route{Name: name, Hosts: []string{name + ".test"}, Respond: ok})
+	}
+	for _, routes := range [][]routetable.Route{routes, routes[:1]} {
+		n.sent = nil
+		plan := &derive.Plan{Table: &routetable.Spec{Routes: routes}}
+		if _, err := m.Write(t.Context(), time.Now(), plan); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !slices.Equal(n.sent, []string{"r0"}) || len(n.spec.Routes) != 1 {
+		t.Errorf("sent %q, and the node has %d routes; want only r0", n.sent, len(n.spec.Routes))
+	}
+}
+
+func TestATableThatSomeoneElseHasEditedIsSentWhole(t *testing.T) {
 	t.Parallel()
 	n := new(node)
 	m, now := open(t, n), time.Now()
@@ -242,41 +257,10 @@ func TestANodeThatRejectsAPartialChangeGetsTheWholeTable(t *testing.T) {
 		if _, err := m.Write(t.Context(), now, &derive.Plan{Table: &routetable.Spec{Routes: routes}}); err != nil {
 			t.Fatal(err)
 		}
-		n.version = "0.3.0"
+		n.digest = "edited"
 	}
 	if want := []string{"a", "a b"}; !slices.Equal(n.sent, want) {
 		t.Errorf("sent %q, want %q", n.sent, want)
-	}
-}
-
-func TestDeletionsThatCannotBeNamedAreSentAsTheWholeTable(t *testing.T) {
-	t.Parallel()
-	for name, tt := range map[string]struct {
-		version string
-		routes  int
-	}{
-		"the node rejects them": {"0.6.0", 2},
-		"they are too many":     {"", 1000},
-	} {
-		n := new(node)
-		m := open(t, n)
-		var routes []routetable.Route
-		for i := range tt.routes {
-			name := fmt.Sprint("r", i)
-			ok := &routetable.Respond{Status: 200}
-			routes = append(routes, routetable.Route{Name: name, Hosts: []string{name + ".test"}, Respond: ok})
-		}
-		for _, routes := range [][]routetable.Route{routes, routes[:1]} {
-			n.sent = nil
-			plan := &derive.Plan{Table: &routetable.Spec{Routes: routes}}
-			if _, err := m.Write(t.Context(), time.Now(), plan); err != nil {
-				t.Fatal(err)
-			}
-			n.version = tt.version
-		}
-		if !slices.Equal(n.sent, []string{"r0"}) || len(n.spec.Routes) != 1 {
-			t.Errorf("%s: sent %q, and the node has %d routes; want only r0", name, n.sent, len(n.spec.Routes))
-		}
 	}
 }
 
@@ -316,7 +300,7 @@ func TestARefusedLimitClosesOnlyItsRoutes(t *testing.T) {
 
 func TestTheTableStaysWhileANodeOfAnEarlierReleaseRefusesARoute(t *testing.T) {
 	t.Parallel()
-	n := &node{version: "0.3.0"}
+	n := &node{version: "0.9.0"}
 	m := open(t, n)
 	plan := &derive.Plan{Table: &routetable.Spec{Routes: []routetable.Route{{Name: "new", Upgrade: "unknown", Respond: &routetable.Respond{Status: 204}}}}}
 	if _, err := m.Write(t.Context(), time.Now(), plan); err == nil || !strings.Contains(err.Error(), "node n runs an earlier release") || n.spec != nil {
@@ -343,14 +327,5 @@ func TestAWriteReportsThatTheNodesHaveChangedTheirRegion(t *testing.T) {
 	n.region = "us"
 	if _, err := m.Write(t.Context(), time.Now(), &derive.Plan{}); !errors.Is(err, mesh.ErrMoved) || len(n.changes) > 0 {
 		t.Errorf("got %v after the changes %q", err, n.changes)
-	}
-}
-
-func TestHeadersByStatusWaitForTheUpgradeOfAllNodes(t *testing.T) {
-	t.Parallel()
-	for version, want := range map[string]bool{"0.8.0": true, "0.9.0-dev": false, "0.10.0": false} {
-		if got, err := open(t, &node{version: version}).LacksByStatus(t.Context(), time.Now()); got != want || err != nil {
-			t.Errorf("with a node of %s: got %v and %v, want %v", version, got, err, want)
-		}
 	}
 }

@@ -39,42 +39,6 @@ The arguments are root, live (the object in the cluster), have and want (lists o
 {{- end }}
 
 {{/*
-Fails if a value would replace its defaults instead of extending them. That happens if "helm upgrade --reuse-values" has
-kept the defaults of a chart up to 0.6, which lack these values. Without fsGroup, a node could not read its Secrets.
-*/}}
-{{- define "meshgw.checkDefaults" -}}
-{{- $hasDefaults := and (hasKey .Values "forceRevision") (hasKey .Values "minReadySeconds") }}
-{{- $given := pick .Values "podSecurityContext" "securityContext" }}
-{{- $_ := set $given "kubernetes.resources" .Values.kubernetes.resources }}
-{{- range $name, $value := $given }}
-{{- if and $value (not $hasDefaults) }}
-{{- fail (printf "%s would lose its defaults, because --reuse-values keeps the defaults of an older chart. Nothing was changed. Repeat this command with --reset-then-reuse-values instead" $name) }}
-{{- end }}
-{{- end }}
-{{- end }}
-
-{{/*
-The name of the nodes' container. The arguments are the root and the StatefulSet in the cluster.
-
-Charts up to 0.6 listed a variable twice if settings replaced it. Helm's patch would delete both entries, and the node
-would lose the setting. Helm replaces a renamed container as a whole, so the container has another name for that one upgrade.
-*/}}
-{{- define "meshgw.containerName" -}}
-{{- $root := index . 0 }}
-{{- $live := index . 1 }}
-{{- $name := "meshgw" }}
-{{- if regexMatch `^meshgw-0\.[0-6]\.` (dig "metadata" "labels" "helm.sh/chart" "" $live) }}
-{{- $old := list }}
-{{- range (first $live.spec.template.spec.containers).env }}{{ $old = append $old .name }}{{ end }}
-{{- if ne (len $old) (len (uniq $old)) }}{{ $name = "meshgw-node" }}{{ end }}
-{{- range include "meshgw.defaultEnv" $root | fromYamlArray }}
-{{- if and (ne .name "MESHGW_RPC_AUTH") (hasKey ($root.Values.settings | default dict) .name) }}{{ $name = "meshgw-node" }}{{ end }}
-{{- end }}
-{{- end }}
-{{- $name }}
-{{- end }}
-
-{{/*
 Not empty if the release has the definition of Policy. If the release owns a definition that Helm would delete, it keeps
 that definition for one more upgrade, which marks it to be kept.
 */}}

@@ -2,7 +2,6 @@
 {{- if and .Values.http3 (not (include "meshgw.hasHTTPS" .)) (not .Values.kubernetes.enabled) }}
 {{- fail "http3 needs tls, settings.MESHGW_TLS or kubernetes.enabled" }}
 {{- end }}
-{{- include "meshgw.checkDefaults" . }}
 {{- include "meshgw.checkMesh" . }}
 {{- $addresses := include "meshgw.meshAddresses" . }}
 {{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
@@ -13,9 +12,8 @@
 {{- $ports := include "meshgw.containerPorts" . }}
 {{- $live := dict }}
 {{- if .Release.IsUpgrade }}{{ $live = lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}{{ end }}
-{{- $container := include "meshgw.containerName" (list . $live) }}
 {{- range dig "spec" "template" "spec" "containers" list $live }}
-{{- if eq .name $container }}
+{{- if eq .name "meshgw" }}
 {{- include "meshgw.checkPorts" (dict "root" $ "live" $live "have" .ports "want" (fromYamlArray $ports) "key" "containerPort") }}
 {{- end }}
 {{- end }}
@@ -87,7 +85,7 @@ spec:
             - {name: data, mountPath: /data}
       {{- end }}
       containers:
-        - name: {{ $container }}
+        - name: meshgw
           image: {{ include "meshgw.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [agent]
