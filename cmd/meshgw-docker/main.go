@@ -20,7 +20,7 @@ func main() {
 // run runs the program until ctx ends, and returns the exit code.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root := rootCommand()
-	err := cli.Execute(ctx, root, cli.NormalizeDashes(root, args), stdout, stderr)
+	err := cli.Execute(ctx, root, args, stdout, stderr)
 	return cli.Report(stderr, root.Name(), err)
 }
 

@@ -18,7 +18,7 @@ func TestMistakesInFlagsAreNamed(t *testing.T) {
 		"--deliver orders-dead=http://127.0.0.1":            "dead letters",
 		"--deliver a=http://127.0.0.1 --deliver a=http://x": "is given twice",
 		"--attempts 0":                                      "--attempts",
-		"-attempts=0":                                       "--attempts: must be at least 1",
+		"--attempts=0":                                      "--attempts: must be at least 1",
 		"letters -all drop orders 7":                        "--all",
 		"--group a.b":                                       "--group",
 		"--broker amqp://127.0.0.1 --group mine":            "RabbitMQ has no groups",

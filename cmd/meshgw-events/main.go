@@ -31,7 +31,7 @@ func main() {
 // run runs the command in args until it ends or ctx ends.
 func run(ctx context.Context, args []string) error {
 	root := rootCommand()
-	return cli.Execute(ctx, root, cli.NormalizeDashes(root, args), os.Stdout, os.Stderr)
+	return cli.Execute(ctx, root, args, os.Stdout, os.Stderr)
 }
 
 // settings are what the flags say.

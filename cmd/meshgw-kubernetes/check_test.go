@@ -39,7 +39,7 @@ func TestCheckSaysByIngressWhatWillBeDifferent(t *testing.T) {
 		t.Fatal(err)
 	}
 	var again bytes.Buffer
-	run(t.Context(), []string{"-kubeconfig", "unused", "check", "--f", file}, &again, &errs)
+	run(t.Context(), []string{"--kubeconfig", "unused", "check", "-f", file}, &again, &errs)
 	if again.String() != out.String() {
 		t.Errorf("in UTF-16: got %s and\n%s", &errs, &again)
 	}

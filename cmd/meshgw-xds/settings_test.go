@@ -13,7 +13,7 @@ func TestMistakesInOptionsAreNamedInOneLine(t *testing.T) {
 		"--upstream orders":              `did you mean "--upstreams"`,
 		"--upstreams orders cart":        `unknown command "cart"`,
 		"--upstreams a/b":                "not a valid upstream name",
-		"-upstreams a -listen=18000":     `--listen: "18000" is not HOST:PORT`,
+		"--upstreams a --listen=18000":   `--listen: "18000" is not HOST:PORT`,
 		"--upstreams a --listen 18000":   `--listen: "18000" is not HOST:PORT`,
 		"--upstreams a --metrics host:x": `--metrics: "host:x" is not HOST:PORT`,
 		"--upstreams a --cert a.pem":     "must be set together",

@@ -34,7 +34,7 @@ func run(t *testing.T, args ...string) (code int, output string) {
 	root.AddCommand(check)
 	cli.Program(root)
 	var out strings.Builder
-	err := cli.Execute(t.Context(), root, cli.NormalizeDashes(root, args), &out, &out)
+	err := cli.Execute(t.Context(), root, args, &out, &out)
 	return cli.Report(&out, root.Name(), err), out.String()
 }
 
@@ -46,17 +46,14 @@ func TestCommandLines(t *testing.T) {
 	}{
 		{"", 0, "serving listen= publish=false"},
 		{"--listen :1 --publish", 0, "serving listen=:1 publish=true"},
-		{"-listen :1 -publish", 0, "serving listen=:1 publish=true"},
-		{"-listen=:1 -publish=false", 0, "serving listen=:1 publish=false"},
-		{"-listen -publish", 0, "serving listen=-publish publish=false"},
-		{"-listen check", 0, "serving listen=check"},
-		{"-help", 0, "Available Commands:"},
-		{"--h", 0, "Available Commands:"},
+		{"-listen :1", 2, `--listen`},
+		{"--listen check", 0, "serving listen=check"},
+		{"--help", 0, "Available Commands:"},
 		{"help check", 0, "--file"},
-		{"-version", 0, "prog " + version.Number + " (commit "},
+		{"--version", 0, "prog " + version.Number + " (commit "},
 		{"--listen :1 version", 0, "prog " + version.Number + "\ncommit "},
 		{"completion zsh", 0, "#compdef prog"},
-		{"-listen :1 check --f a.yaml", 1, "prog: checked a.yaml with listen=:1"},
+		{"--listen :1 check -f a.yaml", 1, "prog: checked a.yaml with listen=:1"},
 		{"check -f=a.yaml", 1, "prog: checked a.yaml"},
 		{"check", 2, "prog: --file is missing"},
 		{"--publish check -f a.yaml", 2, "unknown flag: --publish"},

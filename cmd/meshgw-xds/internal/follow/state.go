@@ -55,7 +55,7 @@ func (f *Follower) places(e *api.Endpoint) (all []translate.Endpoint) {
 	found := e.Addresses
 	if ip, err := netip.ParseAddr(at.Hostname()); err == nil {
 		found = []api.EndpointAddress{{IP: ip, Healthy: true}}
-	} else if len(found) == 0 { // the endpoint is in another region, or the node is of version 0.3.0
+	} else if len(found) == 0 { // the endpoint is in another region
 		for _, ip := range f.hosts.Addresses(at.Hostname()) {
 			found = append(found, api.EndpointAddress{IP: ip, Healthy: !slices.Contains(e.FailingAddresses, ip)})
 		}
