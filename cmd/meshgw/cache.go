@@ -66,7 +66,7 @@ and names the late nodes if that takes longer than --timeout. The purge stays in
 		})
 		if err == nil && len(result.Unconfirmed) > 0 {
 			return fmt.Errorf(
-				"the purge is saved, but not confirmed by %s. An unreachable node applies it when it reconnects, and a node before version 0.4.0 has no cache",
+				"the purge is saved, but not confirmed by %s. An unreachable node applies it when it reconnects",
 				strings.Join(result.Unconfirmed, ", "),
 			)
 		}

@@ -43,7 +43,7 @@ manage the HTTPS certificates that the nodes obtain by ACME.`,
 		Example: "  meshgw cert ca\n  meshgw cert node eu-1\n  meshgw cert status shop.example.com",
 	},
 		certCACommand(), certNodeCommand(), certStatusCommand(), certRetryCommand(),
-		certImportCommand(), certReplaceCommand(), certForgetCommand(), certDowngradeCommand(),
+		certImportCommand(), certReplaceCommand(), certForgetCommand(),
 	)
 }
 

@@ -139,7 +139,7 @@ func isPartOf(incidents []api.Incident, note api.Finding) bool {
 	})
 }
 
-// printDiagnosis prints the checks, with the findings and notes that no incident has.
+// printDiagnosis prints the checks, with the notes that no incident has.
 func printDiagnosis(w io.Writer, d api.Diagnosis, flags string) error {
 	for i, c := range d.Checks {
 		verdict := "ok     "
@@ -147,11 +147,6 @@ func printDiagnosis(w io.Writer, d api.Diagnosis, flags string) error {
 			verdict = "FINDING"
 		}
 		printf(w, "%d  %s  %-12s  %s\n", i+1, verdict, c.Name, c.Summary)
-		if len(d.Incidents) == 0 { // a node of an older release does not group its findings
-			for _, f := range c.Findings {
-				printFinding(w, findingIndent, "-", f, flags)
-			}
-		}
 		for _, f := range c.Notes {
 			if !isPartOf(d.Incidents, f) {
 				printFinding(w, findingIndent, "note:", f, flags)

@@ -25,9 +25,13 @@ func TestDoctorSaysByItsExitCodeWhatItFound(t *testing.T) {
 	}{
 		"nothing": {api.Diagnosis{OK: true, Checks: []api.Check{{Name: api.CheckRoutes, OK: true, Summary: "3 nodes"}}}, 200, exitOK, []string{"1  ok       routes        3 nodes\n"}},
 		"a finding": {
-			api.Diagnosis{Checks: []api.Check{found}, Unanswered: []api.Unanswered{{Node: "c", Reason: "no"}}},
+			api.Diagnosis{
+				Checks:     []api.Check{found},
+				Incidents:  []api.Incident{{Finding: found.Findings[0], State: api.IncidentHarming}},
+				Unanswered: []api.Unanswered{{Node: "c", Reason: "no"}},
+			},
 			200, exitFailed,
-			[]string{"1  FINDING  errors        3 requests failed\n", "- 3 requests: upstream_timeout (since 1970-01-01", " [a b]\n", "run: meshgw trace id --admin http://127.0.0.1:", "c did not respond: no\n"},
+			[]string{"1  FINDING  errors        3 requests failed\n", "3 requests: upstream_timeout (since 1970-01-01", " [a b]\n", "run: meshgw trace id --admin http://127.0.0.1:", "c did not respond: no\n"},
 		},
 		"no leave to look": {api.NewProblem(http.StatusUnauthorized, "asks for a token"), 401, exitUsage, []string{"meshgw: ", "asks for a token"}},
 	} {

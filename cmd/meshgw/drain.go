@@ -84,11 +84,7 @@ func rotate(
 	named func(context.Context, string) (api.Node, error),
 ) (api.Node, error) {
 	if len(args) > 0 {
-		node, err := named(ctx, args[0])
-		// A node of 0.1.0 can't forward the request, but it can still drain itself.
-		if !isTooOld(err) || !hasName(ctx, client, args[0]) {
-			return node, err
-		}
+		return named(ctx, args[0])
 	}
 	if err := itself(ctx); err != nil {
 		return api.Node{}, err
@@ -107,10 +103,4 @@ func keepDrained(ctx context.Context, client *api.Client, args []string) (api.No
 		args = []string{status.Node.Name}
 	}
 	return client.DrainNodeAndKeep(ctx, args[0])
-}
-
-// hasName reports whether the client's own node is known to have the name.
-func hasName(ctx context.Context, client *api.Client, name string) bool {
-	status, err := client.Status(ctx)
-	return err == nil && status.Node.Name == name
 }

@@ -85,7 +85,7 @@ func previousUpstream(
 			case c.Before != "":
 				err = json.Unmarshal([]byte(c.Before), &u)
 			case c.Op == api.OpUpdate && len(older) > 0:
-				// A large changeset has no copies of its later objects, and nodes of 0.3.0 send no copies at all.
+				// A large changeset has no copies of its later objects.
 				u, err = upstreamAt(ctx, client, older[0].ID, name)
 			}
 			return u, older, err

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -208,11 +207,6 @@ machine joins. The mesh must have been set up with 'meshgw init'.`,
 	return withClient(cmd, func(client *api.Client, _ []string) error {
 		if *list {
 			open, err := client.Invitations(cmd.Context())
-			if p, _ := errors.AsType[*api.Problem](err); p.IsTooOld() {
-				return errors.New(
-					"--list needs meshgw 0.5.0 or later, but the node runs an older version: upgrade the node",
-				)
-			}
 			if err != nil {
 				return err
 			}

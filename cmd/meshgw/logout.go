@@ -54,7 +54,7 @@ confirmed the logout within a few seconds. The logout stays in effect on the oth
 		})
 		if err == nil && len(result.Unconfirmed) > 0 {
 			return fmt.Errorf(
-				"the logout is saved, but not confirmed by %s. An unreachable node applies it when it reconnects, and a node before version 0.4.0 accepts no logins",
+				"the logout is saved, but not confirmed by %s. An unreachable node applies it when it reconnects",
 				strings.Join(result.Unconfirmed, ", "),
 			)
 		}

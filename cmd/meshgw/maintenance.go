@@ -109,7 +109,7 @@ func reportMaintenance(cmd *cobra.Command, format string, c api.MaintenanceChang
 	})
 	if err == nil && len(c.Unconfirmed) > 0 {
 		return fmt.Errorf(
-			"the change is saved, but not confirmed by %s. An unreachable node applies it when it reconnects, and a node before version 0.4.0 after its upgrade",
+			"the change is saved, but not confirmed by %s. An unreachable node applies it when it reconnects",
 			strings.Join(c.Unconfirmed, ", "),
 		)
 	}

@@ -1,18 +1,11 @@
 package main
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable/routefile"
 )
-
-// isTooOld reports whether a request failed because the node runs too old a version.
-func isTooOld(err error) bool {
-	p, _ := errors.AsType[*api.Problem](err)
-	return p.IsTooOld()
-}
 
 // explainUnknownKeys returns the reason for which a node rejected a route file. This program has
 // already read the file, so a key that the node does not know is newer than the node.

@@ -97,7 +97,7 @@ func reportRegionDrain(cmd *cobra.Command, format string, c api.RegionDrainChang
 	})
 	if err == nil && len(c.Unconfirmed) > 0 {
 		return fmt.Errorf("the change is saved, but not confirmed by %s. An unreachable node applies it when it "+
-			"reconnects, and a node before version 0.8.0 after its upgrade", strings.Join(c.Unconfirmed, ", "))
+			"reconnects", strings.Join(c.Unconfirmed, ", "))
 	}
 	return err
 }

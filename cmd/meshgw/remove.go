@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -64,9 +63,6 @@ while they keep serving. All of them must be running, and must have been set up 
 
 func removeFailed(cmd *cobra.Command, client *api.Client) error {
 	members, err := client.FailedMembers(cmd.Context())
-	if isTooOld(err) {
-		members, err = listedMembers(cmd.Context(), client)
-	}
 	if err != nil {
 		return err
 	}
@@ -82,12 +78,6 @@ func removeFailed(cmd *cobra.Command, client *api.Client) error {
 	return removeNodes(cmd, client, names)
 }
 
-// listedMembers returns the members that the client's node lists itself.
-func listedMembers(ctx context.Context, client *api.Client) ([]api.Member, error) {
-	status, err := client.Status(ctx)
-	return status.Members, err
-}
-
 // removeNodes removes the members one after the other. It continues if the node refuses to remove a member, and stops
 // at any other error.
 func removeNodes(cmd *cobra.Command, client *api.Client, names []string) error {
@@ -100,8 +90,6 @@ func removeNodes(cmd *cobra.Command, client *api.Client, names []string) error {
 		switch {
 		case err == nil:
 			printf(cmd.OutOrStdout(), "%s was removed from the mesh\n", member.Name)
-		case isTooOld(err):
-			return suggestSerf(cmd, client, name, err)
 		case concernsOneMember(err):
 			refusals = append(refusals, err)
 		default:
@@ -115,14 +103,4 @@ func removeNodes(cmd *cobra.Command, client *api.Client, names []string) error {
 func concernsOneMember(err error) bool {
 	problem, ok := errors.AsType[*api.Problem](err)
 	return ok && (problem.Status == http.StatusNotFound || problem.Status == http.StatusConflict)
-}
-
-// suggestSerf adds to err the serf command that removes a member at a node of an older release.
-func suggestSerf(cmd *cobra.Command, client *api.Client, name string, err error) error {
-	status, statusErr := client.Status(cmd.Context())
-	if statusErr != nil {
-		return err
-	}
-	return fmt.Errorf("%w\nOr run this on the machine of %s: %s -prune %s",
-		err, status.Node.Name, status.Listen.SerfCommand("force-leave"), shellQuote(name))
 }

@@ -2,10 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"time"
 
@@ -35,9 +33,8 @@ func routesCommand() *cobra.Command {
 func getCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "get",
-		Aliases: []string{"export"},
 		Short:   "Print the current route table as a route file",
-		Example: "  meshgw routes get > routes.yaml\n  meshgw routes get --owners > export.yaml\n  meshgw routes export -o json",
+		Example: "  meshgw routes get > routes.yaml\n  meshgw routes get --owners > export.yaml\n  meshgw routes get -o json",
 		Args:    cli.NoArgs,
 	}
 	owners := cmd.Flags().Bool("owners", false,
@@ -107,8 +104,7 @@ func historyCommand() *cobra.Command {
 			return nil
 		}
 		trials, err := client.Trials(cmd.Context())
-		// An older node has no trials, and responds with 404.
-		if p, ok := errors.AsType[*api.Problem](err); err != nil && (!ok || p.Status != http.StatusNotFound) {
+		if err != nil {
 			return err
 		}
 		return printHistory(cmd.OutOrStdout(), all, trials.Ended)

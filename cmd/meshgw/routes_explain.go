@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -42,9 +41,6 @@ tenant. It exits with 1 if there is no such tenant.`,
 		e, err := client.Explain(cmd.Context(), q)
 		if err != nil {
 			return err
-		}
-		if q.Tenant != "" && e.Tenant == nil {
-			return errors.New("--tenant: the node runs meshgw 0.8.0 or older, which ignores cells and regions")
 		}
 		err = show(cmd.OutOrStdout(), output.value, e, func(w io.Writer, e api.Explanation) error {
 			printExplanation(w, e, []string{e.Node})

@@ -123,15 +123,6 @@ func (f *routeFiles) checkClashes(ctx context.Context, client *api.Client, o api
 func (f *routeFiles) ask(cmd *cobra.Command, client *api.Client, o api.ApplyOptions, strict bool) error {
 	answers := cmd.ErrOrStderr()
 	check, err := client.Check(cmd.Context(), f.doc, o)
-	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusNotFound {
-		err = fmt.Errorf(
-			"the node at %s can't check the change on the other nodes, because it is older than meshgw 0.2.0",
-			client.Base(),
-		)
-		if !strict {
-			printf(answers, "warning: %v\n", err)
-		}
-	}
 	if err != nil && !strict {
 		return nil // if the files are to blame, the change itself shows why
 	}

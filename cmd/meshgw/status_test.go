@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -97,6 +98,12 @@ func fakeNode(t *testing.T) string {
 			reply(w, api.Applied{Version: version.Add(1), ID: "4@eu-1", Changes: []api.Change{{Op: api.OpCreate, Kind: "route", Name: "orders", Diff: "+ name: orders\n"}}})
 		}
 	})
+	mux.HandleFunc("GET /v1/routes/wait", func(w http.ResponseWriter, r *http.Request) {
+		looks.Store(2)
+		wanted, _ := strconv.Atoi(r.URL.Query().Get("wait"))
+		reply(w, api.Wait{Wanted: max(wanted, 2), Held: 2})
+	})
+	mux.HandleFunc("GET /v1/routes/trial", func(w http.ResponseWriter, _ *http.Request) { reply(w, struct{}{}) })
 	mux.HandleFunc("POST /v1/routes/rollback", func(w http.ResponseWriter, r *http.Request) {
 		reply(w, api.Applied{Version: 3, ID: "back to " + r.URL.Query().Get("version"), Changes: []api.Change{{Op: api.OpUpdate, Kind: "route", Name: "orders"}}})
 	})
@@ -180,7 +187,6 @@ func TestClientCommands(t *testing.T) {
 		"no difference":    {[]string{"routes", "diff", file, more}, 0, nil},
 		"a difference":     {[]string{"routes", "diff", file, "--prune"}, 1, []string{"delete route old"}},
 		"rollback":         {[]string{"routes", "rollback", "2@us-1"}, 0, []string{"back to 2@us-1"}},
-		"export":           {[]string{"routes", "export"}, 0, []string{"application/yaml \n"}},
 		"get":              {[]string{"routes", "get"}, 0, []string{"application/yaml \n"}},
 		"show as JSON":     {[]string{"routes", "show", "2", "-o", "json"}, 0, []string{"application/json 2\n"}},
 		"history":          {[]string{"routes", "history"}, 0, []string{"3@eu-1", "ann", "more orders", "yes"}},

@@ -3,8 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
 	"fmt"
 	"io"
 	"slices"
@@ -75,9 +73,6 @@ from the route file next. This needs the role write.`,
 		if err != nil {
 			return err
 		}
-		if len(result.Effects) == 0 && !*fromRoutes && reportsNoEffects(cmd.Context(), client) {
-			result.Warnings = append(result.Warnings, olderImporter)
-		}
 		if file.IsCSV && hasSkippedRecords(result) {
 			result.Warnings = append(result.Warnings, skippedByDate)
 		}
@@ -92,9 +87,6 @@ from the route file next. This needs the role write.`,
 	})
 }
 
-const olderImporter = "the node runs meshgw 0.7.0, which ignores changed expiries and revocations that are over 90 days " +
-	"old, does not skip the former owner of a name, and lists no changes: import at a newer node with --admin"
-
 const skippedByDate = "records were skipped because of their dates: if they belong to the current owners of the " +
 	"names, import the file again with --column created="
 
@@ -102,15 +94,6 @@ func hasSkippedRecords(result api.TenantImport) bool {
 	return slices.ContainsFunc(result.Effects, func(e api.TenantImportEffect) bool {
 		return e.Kind == api.ImportTenantSkipped
 	})
-}
-
-// reportsNoEffects reports whether a node is too old to list the effects of an import. The role tenants cannot ask for
-// the version, so it makes a dry run that must have an effect.
-func reportsNoEffects(ctx context.Context, client *api.Client) bool {
-	unknownKey := api.RevokedKey{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(rand.Text())))}
-	probe := api.TenantBatch{Revoked: []api.RevokedKey{unknownKey}}
-	result, err := client.ImportTenants(ctx, probe, api.TenantOptions{DryRun: true})
-	return err == nil && len(result.Effects) == 0
 }
 
 func readTenantFile(path string, stdin io.Reader, o tenantfile.Options) (*tenantfile.File, error) {

@@ -44,7 +44,7 @@ func withWaitingClient(
 		case err != nil || o.Wait == "":
 			return err
 		case confirmed == nil:
-			return errors.New("the change is saved, but the node has not waited, because it is older than meshgw 0.8.0")
+			return errors.New("the change is saved, but the response lacks the result of the wait")
 		case !confirmed.Done():
 			return unconfirmedError(*confirmed)
 		}
@@ -115,16 +115,7 @@ func awaitVersion(
 	stop()
 	progress.Wait()
 	showProgress(answering)
-	// An older node lacks the call, and rejects an unknown call with 403 if the token is a controller's.
-	p, isProblem := errors.AsType[*api.Problem](err)
-	isOlder := isProblem && (p.Status == http.StatusNotFound || p.Status == http.StatusForbidden)
-	switch {
-	case isOlder && len(latest.Members) > 0:
-		result = confirm.Routes(ctx, o, version, func() api.Status {
-			showProgress(answering)
-			return latest
-		}, nil)
-	case err != nil:
+	if err != nil {
 		const format = "version %d is saved, but the wait for the other nodes has failed: %w"
 		return result, fmt.Errorf(format, version, err)
 	}

@@ -308,12 +308,12 @@ func TestDroppedRecordsLeaveTheDiskAndMakeRoom(t *testing.T) {
 	}
 }
 
-func TestTheStoredSamplesOpenAndCanBeJoinedIntoOneFile(t *testing.T) {
+func TestTheStoredSamplesOpen(t *testing.T) {
 	t.Parallel()
 	keys := gossipKeys{[]byte(sampleKey)}
 	for _, sample := range []string{"one-file", "parts"} {
 		data := t.TempDir()
-		if err := errors.Join(os.CopyFS(data, os.DirFS(filepath.Join("testdata", sample))), os.WriteFile(filepath.Join(data, "identity.json"), nil, 0o600)); err != nil {
+		if err := os.CopyFS(data, os.DirFS(filepath.Join("testdata", sample))); err != nil {
 			t.Fatal(err)
 		}
 		dir, err := datadir.Open(data, zerolog.Nop())
@@ -328,25 +328,6 @@ func TestTheStoredSamplesOpenAndCanBeJoinedIntoOneFile(t *testing.T) {
 		if len(store.Certificates()) != sampleNames || store.Account() == "" || !dir.Exists("certificates/1.snapshot") {
 			t.Errorf("%s: got %d certificates, want %d and the account in two files", sample, len(store.Certificates()), sampleNames)
 		}
-		if _, err := JoinFiles(data, keys); err == nil {
-			t.Errorf("%s: the files of a running node were joined", sample)
-		}
 		dir.Close()
-		if _, err := JoinFiles(data, nil); err == nil || !dir.Exists("certificates/1.snapshot") {
-			t.Errorf("%s: without the key, got %v", sample, err)
-		}
-		joined, err := JoinFiles(data, keys)
-		if err != nil {
-			t.Fatal(err)
-		}
-		content, readErr := os.ReadFile(joined)
-		snapshot, keyErr := keys.Unseal(content)
-		old := issuance.NewStore(sampleCA, func() {})
-		if err := errors.Join(readErr, keyErr, old.Restore(snapshot)); err != nil {
-			t.Fatal(err)
-		}
-		if !bytes.Equal(old.Snapshot(), store.Snapshot()) || bytes.Equal(content, snapshot) || dir.Exists("certificates") {
-			t.Errorf("%s: the joined file has %d certificates, is not encrypted, or is not alone", sample, len(old.Certificates()))
-		}
 	}
 }

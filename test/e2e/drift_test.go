@@ -99,7 +99,7 @@ func TestSeveralFilesAreAppliedAsOneAndMistakesKeepTheirPlaces(t *testing.T) {
 	wantIn(t, "a mistake that the node finds", out, routes+":6:15: ", "6 |     upstream: nowhere", "nowhere")
 	routes = write("routes.yaml", "routes:\n  - name: r\n    upstream: u\n")
 	w.run("meshgw", "routes", "apply", ups, routes, "--admin", a.listen.Admin)
-	wantIn(t, "export", w.run("meshgw", "routes", "export", "--admin", a.listen.Admin), "http://10.9.8.7:9", "name: r")
+	wantIn(t, "export", w.run("meshgw", "routes", "get", "--admin", a.listen.Admin), "http://10.9.8.7:9", "name: r")
 	w.run("meshgw", "routes", "diff", ups, routes, "--admin", a.listen.Admin)
 }
 

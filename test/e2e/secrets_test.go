@@ -42,7 +42,7 @@ routes: [{name: orders, match: [{path: /}, {path: /cdn, headers: [{name: x-cdn, 
 		}
 	}
 
-	export := w.run("meshgw", "routes", "export", "-o", "json", "--admin", a.listen.Admin, "--token", "a-token-of-the-viewers")
+	export := w.run("meshgw", "routes", "get", "-o", "json", "--admin", a.listen.Admin, "--token", "a-token-of-the-viewers")
 	_, doc, found := strings.Cut(export, "\n") // after the warning
 	if !found || strings.Contains(export, password) || !strings.HasPrefix(export, "warning: ") {
 		t.Fatalf("exported %s", export)

@@ -10,7 +10,7 @@ import (
 )
 
 // Routes waits until nodes serve a version of the route table, or a newer version, and have saved it. status shows which
-// version each node serves. save asks a node to save it; if save is nil, serving the version is enough.
+// version each node serves. save asks a node to save it.
 func Routes(
 	ctx context.Context,
 	o api.WaitOptions,
@@ -19,8 +19,7 @@ func Routes(
 	save func(ctx context.Context, node string, version uint64) error,
 ) api.Wait {
 	last := status()
-	isSavedHere := save == nil ||
-		save(ctx, last.Node.Name, version) == nil // so that it counts however short the wait is
+	isSavedHere := save(ctx, last.Node.Name, version) == nil // so that it counts however short the wait is
 	var served api.Wait
 	var failures sync.Map // the last error of save, by node
 	confirmed := Wait(ctx, o, Change{
@@ -30,7 +29,7 @@ func Routes(
 			served = last.Held(o.Wait, version)
 			for _, m := range last.Awaited(o.Wait) {
 				serves := m.Serves(version)
-				isSaved := save == nil || (isSavedHere && m.Name == last.Node.Name)
+				isSaved := isSavedHere && m.Name == last.Node.Name
 				nodes = append(
 					nodes,
 					Node{Name: m.Name, Confirmed: serves && isSaved, Behind: !serves, FailedAt: m.FailedAt},

@@ -55,15 +55,9 @@ func TestAFileThatIsCutOffAnywhereIsSetAside(t *testing.T) {
 	}
 }
 
-func TestAReleaseWithoutChecksumsCanReadAFileAndAppendToIt(t *testing.T) {
+func TestEntriesThatAReleaseWithoutChecksumsHasAppendedAreLoaded(t *testing.T) {
 	t.Parallel()
 	file := savedFile(t)
-	older := open(t, newDir(), nil, time.Now)
-	must(t, older.Merge(file))
-	if got := content(older, "c"); got != "value of c" {
-		t.Errorf("a reader that ignores the checksum gets %q", got)
-	}
-
 	other := open(t, newDir(), nil, time.Now)
 	must(t, other.Put("d", value("appended")))
 	d := newDir()

@@ -1,7 +1,6 @@
 package saved
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -283,36 +282,5 @@ func (f *File) writePending(changes []byte) error {
 		return fmt.Errorf("save %s: %w", name, err)
 	}
 	f.parts.pending = pending
-	return nil
-}
-
-// Join writes the whole state into part 0, and removes the other files. It is called instead of Open, while no node
-// uses the directory. If a file cannot be read, Join changes nothing.
-func (f *File) Join(node Node) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.node = node
-	numbers, err := f.listParts()
-	if err != nil {
-		return err
-	}
-	names := []string{pendingName(f.content.Name)}
-	for _, part := range numbers {
-		names = append(names, partName(f.content.Name, part))
-	}
-	if !slices.ContainsFunc(names, node.Dir.Exists) {
-		return errors.New("there is no " + f.content.Name)
-	}
-	for _, name := range names {
-		if _, _, err := f.restoreFile(name); err != nil {
-			return fmt.Errorf("read %s: %w", name, err)
-		}
-	}
-	if err := f.write(f.content.Snapshot(), nil); err != nil {
-		return err
-	}
-	for _, name := range names[:len(names)-1] { // the last name is part 0
-		node.Dir.Remove(name)
-	}
 	return nil
 }

@@ -101,10 +101,9 @@ type converter struct {
 	names objectname.Names
 
 	// These fields describe the domain that is being converted.
-	domain  string
-	ordered bool                // limits with patterns get an order
-	order   int                 // the order of the latest such limit
-	named   map[string][]string // the names of the limits that have a name in the source
+	domain string
+	order  int                 // the order of the latest such limit
+	named  map[string][]string // the names of the limits that have a name in the source
 }
 
 func (c *converter) note(object, format string, args ...any) {
@@ -113,7 +112,6 @@ func (c *converter) note(object, format string, args ...any) {
 
 func (c *converter) addDomain(d *document) {
 	c.domain = d.domain
-	c.ordered = needsOrder(d.descriptors)
 	c.order = 0
 	c.named = map[string][]string{}
 	for _, text := range d.ignored {
@@ -180,7 +178,8 @@ func (c *converter) addLimit(path []*descriptor) (object string) {
 			c.note(object, "renamed from %q, which is not valid or not unique here", source.name)
 		}
 	}
-	if c.ordered && slices.ContainsFunc(path, (*descriptor).isPattern) {
+	// The service tries patterns in the order of the file, while a node would try the longest first.
+	if slices.ContainsFunc(path, (*descriptor).isPattern) {
 		c.order++
 		selected.Order = c.order
 	}

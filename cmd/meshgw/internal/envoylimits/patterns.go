@@ -1,7 +1,6 @@
 package envoylimits
 
 import (
-	"slices"
 	"strings"
 )
 
@@ -21,28 +20,6 @@ func (d *descriptor) joined() string {
 		return d.key
 	}
 	return d.key + "_" + d.value
-}
-
-// needsOrder reports whether the limits for these descriptors need an order. The service tries patterns
-// in the order of the file, while a node tries the longest first. Limits get an order only if that
-// makes a difference, because nodes of version 0.3.0 do not know the key.
-func needsOrder(siblings []*descriptor) bool {
-	length := func(d *descriptor) int { return len(d.value) - strings.Count(d.value, "*") }
-	var earlier []*descriptor
-	for _, d := range siblings {
-		if d.isPattern() {
-			if slices.ContainsFunc(earlier, func(e *descriptor) bool {
-				return e.key == d.key && length(e) <= length(d) && mayOverlap(e.value, d.value)
-			}) {
-				return true
-			}
-			earlier = append(earlier, d)
-		}
-		if needsOrder(d.children) {
-			return true
-		}
-	}
-	return false
 }
 
 // mayOverlap reports whether some text matches both patterns.

@@ -32,14 +32,13 @@ func (f *File) Batches() []*Batch {
 		}
 	}
 	var all batches
+	all.begin()
 	for _, r := range f.Revoked {
 		if _, isLeft := revocations[r.SHA256]; isLeft {
 			all.withRoomFor(1).addRevocation(r)
 			delete(revocations, r.SHA256)
 		}
 	}
-	// A mesh with older nodes accepts only batches without tenants, so these revocations stay apart.
-	all.begin()
 	for _, t := range f.Tenants {
 		batch := all.withRoomFor(len(t.Keys) + len(byTenant[t.Name]))
 		batch.addTenant(t)
@@ -56,11 +55,9 @@ func (all *batches) begin() { *all = append(*all, &Batch{places: map[string]plac
 
 // withRoomFor returns the last batch, or a new batch if the last cannot take another tenant with some keys.
 func (all *batches) withRoomFor(keys int) *Batch {
-	if n := len(*all); n > 0 {
-		last := (*all)[n-1]
-		if len(last.Tenants) < api.MaxTenantBatch && last.keys+keys <= api.MaxTenantKeyBatch {
-			return last
-		}
+	last := (*all)[len(*all)-1]
+	if len(last.Tenants) < api.MaxTenantBatch && last.keys+keys <= api.MaxTenantKeyBatch {
+		return last
 	}
 	all.begin()
 	return (*all)[len(*all)-1]

@@ -126,8 +126,8 @@ func TestARevocationIsInTheBatchOfItsKey(t *testing.T) {
 	text := fmt.Sprintf(`{"tenants": [{"name": "a", "keys": [{"sha256": %q}]}], "revoked": [{"sha256": %q}, {"sha256": %q}]}`,
 		hashOf("k"), strings.ToUpper(hashOf("k")), hashOf("other"))
 	batches := read(t, text, tenantfile.Options{}).Batches()
-	want := [][]api.RevokedKey{{{SHA256: hashOf("other")}}, {{SHA256: hashOf("k")}}}
-	if got := [][]api.RevokedKey{batches[0].Revoked, batches[1].Revoked}; !reflect.DeepEqual(got, want) {
+	want := []api.RevokedKey{{SHA256: hashOf("other")}, {SHA256: hashOf("k")}}
+	if got := batches[0].Revoked; len(batches) != 1 || !reflect.DeepEqual(got, want) {
 		t.Errorf("got the revocations %v, want %v", got, want)
 	}
 }
