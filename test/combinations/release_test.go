@@ -207,7 +207,7 @@ func (c *comparison) report() {
 		for _, aspect := range d.changed() {
 			text += fmt.Sprintf("\n  %s: %.200s, now %.200s", aspect, d.before[aspect], d.after[aspect])
 		}
-		c.t.Errorf("%s\n  route file: %s\nIf that is intended, describe it in docs/upgrade.md, and add it to knownChanges.", text, d.routes)
+		c.t.Errorf("%s\n  route file: %s\nIf that is intended, describe it in CHANGELOG.md, and add it to knownChanges.", text, d.routes)
 	}
 	for _, change := range knownChanges() {
 		if *onlyFlag == "" && !slices.ContainsFunc(c.differences, change.appliesTo) {

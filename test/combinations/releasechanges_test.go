@@ -11,7 +11,7 @@ import (
 
 // knownChange is an intended difference to the previous release.
 type knownChange struct {
-	sentence string // in the newest section of docs/upgrade.md
+	sentence string // in the newest section of CHANGELOG.md
 
 	routes, request string   // regular expressions that the route file, as JSON, and the request must contain
 	statusBefore    string   // empty means any status
@@ -43,12 +43,12 @@ func unexplained(d difference) []string {
 	return rest
 }
 
-func TestTheUpgradeGuideDescribesEveryKnownChange(t *testing.T) {
-	guide := repo.Read(t, "docs/upgrade.md")
-	newest := strings.Split(string(guide), "\n## To ")[1]
+func TestTheChangelogDescribesEveryKnownChange(t *testing.T) {
+	changelog := repo.Read(t, "CHANGELOG.md")
+	newest := strings.Split(string(changelog), "\n## [")[1]
 	for _, change := range knownChanges() {
 		if !strings.Contains(newest, change.sentence) {
-			t.Errorf("the newest section of docs/upgrade.md does not say %q", change.sentence)
+			t.Errorf("the newest section of CHANGELOG.md does not say %q", change.sentence)
 		}
 	}
 }

@@ -11,6 +11,7 @@ export const redirects = {
   'overload.html': 'memory.html',
   'reference/admin-api-objects.html': apiPage,
   'reliability.html': 'stability.html',
+  'upgrade-older.html': 'upgrade.html',
 }
 
 // writeRedirects writes a small page for each redirect, because GitHub Pages cannot respond with 301.
