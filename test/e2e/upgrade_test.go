@@ -17,36 +17,43 @@ import (
 
 var previousFlag = flag.String("previous", "", "the absolute path of the previous release's meshgw")
 
-// This test follows docs/upgrade.md.
-func TestAnUpgradeAndTheWayBackLoseNoRequestAndNoData(t *testing.T) {
+// previousRelease returns a folder with the previous release's meshgw, or skips the test.
+func previousRelease(t *testing.T) string {
+	t.Helper()
 	if *previousFlag == "" {
 		t.Skip("needs the previous release; make test-release runs it")
 	}
-	previous := t.TempDir()
-	if err := os.Symlink(*previousFlag, filepath.Join(previous, "meshgw")); err != nil {
+	folder := t.TempDir()
+	if err := os.Symlink(*previousFlag, filepath.Join(folder, "meshgw")); err != nil {
 		t.Fatal(err)
 	}
+	return folder
+}
+
+// This test follows docs/upgrade.md.
+func TestAnUpgradeAndTheWayBackLoseNoRequestAndNoData(t *testing.T) {
+	previous := previousRelease(t)
 	m := startUpgradeMesh(t, previous)
 	m.storeSamples()
 	m.checkSamples()
 
-	stopLoad := m.startLoad()
+	stopLoad := m.startLoad("")
+	t.Log("upgrading one node, and going back with an empty data directory")
+	m.install(bin, 1)
+	m.storeSamples()
+	m.goBack(previous, 1)
 	t.Log("upgrading one node at a time")
 	m.rollOut(bin)
-	t.Log("going back one node at a time")
-	m.validateTableWith(previous)
-	m.rollOut(previous)
 	checkNoneFailed(t, stopLoad())
+	m.checkAfterRestart("d")
+}
 
-	// So far, the other nodes would have replaced any data that a node could not read from its disk.
-	t.Log("upgrading all nodes at once")
+// In an upgrade node by node, the other nodes would replace any data that a node could not read from its disk.
+func TestAnUpgradeOfAllNodesAtOnceLosesNoData(t *testing.T) {
+	m := startUpgradeMesh(t, previousRelease(t))
+	m.storeSamples()
 	m.install(bin, 0, 1, 2)
 	m.checkAfterRestart("d")
-	m.storeSamples()
-	t.Log("going back with all nodes at once")
-	m.validateTableWith(previous)
-	m.install(previous, 0, 1, 2)
-	m.checkAfterRestart("e")
 }
 
 // upgradeMesh has the enrolled nodes a and b in the region eu, and c in the region us. Changes are made at a.
@@ -57,6 +64,7 @@ type upgradeMesh struct {
 	flags     [][]string // each node's flags, which keep its addresses across restarts
 
 	generation int // how often storeSamples has run
+	emptied    int // how many data directories were removed
 	samples    []storedSample
 	join       []string // the command of the newest invitation
 }
@@ -104,9 +112,11 @@ func (m *upgradeMesh) apply(format string, args ...any) {
 }
 
 // startLoad sends requests like a load balancer that checks /readyz. They are POST requests, so that no retry hides a failure.
-func (m *upgradeMesh) startLoad() (stop func() []result) {
+// They carry the API key, unless it is empty.
+func (m *upgradeMesh) startLoad(key string) (stop func() []result) {
 	var sent traffic
-	clients := &rig.Clients{HTTP: &http.Client{Timeout: 20 * time.Second, Transport: clientTransport(256)}, Method: http.MethodPost, Path: "/", Rate: 200, Each: sent.add}
+	transport := keyTransport{clientTransport(256), key}
+	clients := &rig.Clients{HTTP: &http.Client{Timeout: 20 * time.Second, Transport: transport}, Method: http.MethodPost, Path: "/", Rate: 200, Each: sent.add}
 	var targets []rig.Target
 	for _, p := range m.nodes {
 		targets = append(targets, rig.Target{Name: p.name, URL: "http://" + p.listen.HTTP, Ready: "http://" + p.listen.Admin + "/readyz"})
@@ -118,6 +128,20 @@ func (m *upgradeMesh) startLoad() (stop func() []result) {
 	})
 	m.t.Cleanup(func() { stop() })
 	return stop
+}
+
+// keyTransport adds an API key to each request.
+type keyTransport struct {
+	*http.Transport
+	key string
+}
+
+func (k keyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if k.key != "" {
+		r = r.Clone(r.Context())
+		r.Header.Set("X-Api-Key", k.key)
+	}
+	return k.Transport.RoundTrip(r)
 }
 
 // rollOut installs a release on one node at a time. While the releases differ, it stores more data and runs a canary rollout.
@@ -135,8 +159,8 @@ func (m *upgradeMesh) rollOut(release string) {
 	m.await("the canary is promoted", func(p *process) error { return p.answers("/"+name, name) })
 }
 
-// install stops the nodes with these indexes, starts them with another release, and checks the whole mesh.
-func (m *upgradeMesh) install(release string, indexes ...int) {
+// stop stops the nodes with these indexes in good order.
+func (m *upgradeMesh) stop(indexes ...int) {
 	m.t.Helper()
 	for _, i := range indexes {
 		m.nodes[i].terminate()
@@ -147,6 +171,32 @@ func (m *upgradeMesh) install(release string, indexes ...int) {
 			m.t.Fatalf("%s exited with %d", p.name, code)
 		}
 	}
+}
+
+// removeData removes the data directory of a stopped node.
+func (m *upgradeMesh) removeData(i int) {
+	m.t.Helper()
+	m.emptied++
+	if err := os.RemoveAll(filepath.Join(m.dir, m.nodes[i].name)); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// goBack lets a node of the region eu join again, with the previous release and an empty data directory. The first node
+// must still run that release.
+func (m *upgradeMesh) goBack(previous string, i int) {
+	m.t.Helper()
+	m.validateTableWith(previous)
+	m.stop(i)
+	m.removeData(i)
+	m.nodes[i] = m.enroll(m.nodes[i].name, m.nodes[0].invite("--region", "eu"), m.flags[i]...)
+	m.checkMesh()
+}
+
+// install stops the nodes with these indexes, starts them with another release, and checks the whole mesh.
+func (m *upgradeMesh) install(release string, indexes ...int) {
+	m.t.Helper()
+	m.stop(indexes...)
 	m.bin = release
 	for _, i := range indexes {
 		name := m.nodes[i].name
@@ -159,6 +209,12 @@ func (m *upgradeMesh) install(release string, indexes ...int) {
 			m.t.Errorf("%s could not read a file of its data directory:\n%s", p.name, linesWith(p.Log(), "set aside"))
 		}
 	}
+	m.checkMesh()
+}
+
+// checkMesh checks the members, the doctor's verdict and all samples.
+func (m *upgradeMesh) checkMesh() {
+	m.t.Helper()
 	allSee(m.t, m.nodes...)
 	m.await("the doctor exits with 0", func(p *process) error {
 		if out, err := m.try("meshgw", "doctor", "--admin", p.listen.Admin); err != nil {

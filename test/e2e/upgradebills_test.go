@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -12,38 +11,47 @@ import (
 	"github.com/meshgw/meshgw/test/rig"
 )
 
+// This test follows docs/upgrade.md, in the middle of a billing period.
 func TestAnUpgradeAndTheWayBackKeepTheBill(t *testing.T) {
-	if *previousFlag == "" {
-		t.Skip("needs the previous release; make test-release runs it")
-	}
-	previous := t.TempDir()
-	if err := os.Symlink(*previousFlag, filepath.Join(previous, "meshgw")); err != nil {
-		t.Fatal(err)
-	}
+	previous := previousRelease(t)
 	m := startBillingMesh(t, previous)
 	m.useAndCheck()
 	backup := filepath.Join(m.dir, "previous.backup")
 	m.command("backup", "save", backup)
 	backedUp := m.served
 
-	for _, release := range []string{bin, previous, bin} {
-		for i := range m.nodes {
-			m.restart(release, i)
-			m.useAndCheck()
-		}
+	t.Log("upgrading one node, and going back with an empty data directory")
+	m.underLoad(func() { m.restart(bin, 1) })
+	m.underLoad(func() {
+		m.stop(1)
+		m.removeData(1)
+		m.startAgain(previous, 1)
+	})
+	t.Log("upgrading one node at a time")
+	for i := range m.nodes {
+		m.underLoad(func() { m.restart(bin, i) })
 	}
-	t.Log("going back and upgrading with all nodes at once")
-	m.restart(previous, 0, 1, 2)
+
+	for _, release := range []string{previous, bin} {
+		t.Log("restoring the backup from before the upgrade with", release)
+		for i := range m.nodes {
+			m.stop(i)
+			m.removeData(i)
+		}
+		m.bin = release
+		m.run("meshgw", "backup", "restore", backup, "--data-dir", filepath.Join(m.dir, "a"), "--keyring", m.keyring)
+		m.startAgain(release, 0, 1, 2)
+		m.served = backedUp
+		m.command("remove", "--failed") // accepts the loss of the requests after the backup
+		m.useAndCheck()
+	}
+}
+
+func TestAnUpgradeOfAllNodesAtOnceKeepsTheBill(t *testing.T) {
+	m := startBillingMesh(t, previousRelease(t))
 	m.useAndCheck()
 	m.restart(bin, 0, 1, 2)
 	m.useAndCheck()
-
-	t.Log("restoring the backup of the previous release")
-	m.run("meshgw", "backup", "restore", backup, "--data-dir", filepath.Join(m.dir, "restored"), "--keyring", m.keyring)
-	m.nodes = []*process{m.start("restored")}
-	m.served = backedUp
-	m.command("remove", "--failed") // accepts the loss of the requests after the backup
-	m.checkBill()
 }
 
 // billingMesh is a mesh with one tenant, whose requests it counts.
@@ -58,15 +66,20 @@ func startBillingMesh(t *testing.T, release string) *billingMesh {
 	m := &billingMesh{upgradeMesh: upgradeMesh{world: newWorld(t)}}
 	m.bin = release
 	for _, name := range []string{"a", "b", "c"} {
-		m.flags = append(m.flags, []string{"--bind", fmt.Sprint("127.0.0.1:", rig.FreePort(t)), "--drain", "0s"})
-		if name != "a" {
-			m.flags[len(m.nodes)] = append(m.flags[len(m.nodes)], "--join", m.flags[0][1])
+		var flags []string
+		for _, listener := range []string{"--bind", "--http", "--admin"} {
+			flags = append(flags, listener, fmt.Sprint("127.0.0.1:", rig.FreePort(t)))
 		}
-		m.nodes = append(m.nodes, m.start(name, m.flags[len(m.nodes)]...))
+		if name != "a" {
+			flags = append(flags, "--join", m.flags[0][1])
+		}
+		flags = append(flags, "--drain", "2s")
+		m.flags = append(m.flags, flags)
+		m.nodes = append(m.nodes, m.start(name, flags...))
 	}
 	allSee(t, m.nodes...)
 	m.apply(`
-limits: [{name: calls, key: tenant, rate: 100000/month}]
+limits: [{name: calls, key: tenant, rate: 10000000/month}]
 routes: [{name: api, auth: [{api_key: {}}], plans: [pro], limits: [calls], respond: {status: 200}}]`)
 	// The period lasts for about two more weeks, so that it does not end during the test.
 	day := min(time.Now().UTC().AddDate(0, 0, 14).Day(), 28)
@@ -75,24 +88,38 @@ routes: [{name: api, auth: [{api_key: {}}], plans: [pro], limits: [calls], respo
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.key = "X-Api-Key: " + created.Key
+	m.key = created.Key
 	return m
 }
 
 // restart stops the nodes with these indexes, and starts them with a release.
 func (m *billingMesh) restart(release string, indexes ...int) {
 	m.t.Helper()
-	for _, i := range indexes {
-		m.nodes[i].terminate()
-	}
-	for _, i := range indexes {
-		m.nodes[i].endWithin(time.Minute)
-	}
+	m.stop(indexes...)
+	m.startAgain(release, indexes...)
+}
+
+// startAgain starts stopped nodes with a release.
+func (m *billingMesh) startAgain(release string, indexes ...int) {
+	m.t.Helper()
 	m.bin = release
 	for _, i := range indexes {
 		m.nodes[i] = m.start(m.nodes[i].name, m.flags[i]...)
 	}
 	allSee(m.t, m.nodes...)
+}
+
+// underLoad takes a step while the tenant sends requests. No request may fail, and each must be billed once.
+func (m *billingMesh) underLoad(step func()) {
+	m.t.Helper()
+	stopLoad := m.startLoad(m.key)
+	time.Sleep(time.Second) // so that each node has counts that it has not yet shared
+	step()
+	time.Sleep(time.Second) // so that the restarted node counts too
+	results := stopLoad()
+	checkNoneFailed(m.t, results)
+	m.served += int64(len(results))
+	m.checkBill()
 }
 
 // useAndCheck sends requests to every node, and checks the bill before and afterwards.
@@ -101,7 +128,7 @@ func (m *billingMesh) useAndCheck() {
 	m.checkBill()
 	for _, p := range m.nodes {
 		for range 10 {
-			if err := wantStatus(http.StatusOK, p.listen.HTTP, "/", m.key); err != nil {
+			if err := wantStatus(http.StatusOK, p.listen.HTTP, "/", "X-Api-Key: "+m.key); err != nil {
 				m.t.Fatal(err)
 			}
 			m.served++
@@ -110,7 +137,7 @@ func (m *billingMesh) useAndCheck() {
 	m.checkBill()
 }
 
-// checkBill waits until every node reports the exact bill as complete. Both releases count in the ledger.
+// checkBill waits until every node reports the exact bill as complete.
 func (m *billingMesh) checkBill() {
 	m.t.Helper()
 	eventuallyWithin(m.t, time.Minute, fmt.Sprint("all nodes bill ", m.served, " requests"), func() error {

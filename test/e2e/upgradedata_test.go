@@ -43,8 +43,8 @@ func (m *upgradeMesh) storeSamples() {
 		{"lifetime", m.storeSetWithLifetime},
 		{"ban", m.storeBan},
 		{"maintenance", m.storeMaintenance},
-		{"mesh-limit", func(name string) nodeCheck { return m.storeCount(name, "", 110) }},
-		{"node-limit", func(name string) nodeCheck { return m.storeCount(name, ", scope: node", 300) }},
+		{"mesh-limit", func(name string) nodeCheck { return m.storeCount(name, "", func() int { return 110 }) }},
+		{"node-limit", m.storeNodeCount},
 		{"reset", m.storeReset},
 		{"login", m.storeLogins},
 		{"purge", m.storePurge},
@@ -153,22 +153,28 @@ func (m *upgradeMesh) storeMaintenance(name string) nodeCheck {
 }
 
 // storeCount uses up a limit of 100 requests a day. The nodes together may never admit more than maxAdmitted.
-func (m *upgradeMesh) storeCount(name, options string, maxAdmitted int) nodeCheck {
+func (m *upgradeMesh) storeCount(name, options string, maxAdmitted func() int) nodeCheck {
 	m.apply(`
 limits: [{name: %[1]s, rate: 100/d%[2]s}]
 routes: [{name: %[1]s, match: [{path: /%[1]s}], limits: [%[1]s], respond: {status: 200}}]`, name, options)
 	admitted := 0
 	return func(p *process) error {
 		got, err := p.get("/" + name)
-		for got.status == http.StatusOK && admitted <= maxAdmitted {
+		for got.status == http.StatusOK && admitted <= maxAdmitted() {
 			admitted++
 			got, err = p.get("/" + name)
 		}
-		if got.status != http.StatusTooManyRequests || admitted < 90 || admitted > maxAdmitted {
-			return errors.Join(err, fmt.Errorf("got status %d after %d requests, want 429 after 90 to %d", got.status, admitted, maxAdmitted))
+		if got.status != http.StatusTooManyRequests || admitted < 90 || admitted > maxAdmitted() {
+			return errors.Join(err, fmt.Errorf("got status %d after %d requests, want 429 after 90 to %d", got.status, admitted, maxAdmitted()))
 		}
 		return nil
 	}
+}
+
+// storeNodeCount uses up a limit that each node counts for itself. A node loses its count with its data directory.
+func (m *upgradeMesh) storeNodeCount(name string) nodeCheck {
+	before := m.emptied
+	return m.storeCount(name, ", scope: node", func() int { return 100 * (len(m.nodes) + m.emptied - before) })
 }
 
 // storeReset uses up a daily limit and resets it. The checks together stay well within the new quota.

@@ -134,8 +134,8 @@ func verbs() map[string]verb {
 		},
 		"start": {
 			least: 1,
-			usage: "start NAME... [within=1s] [build=TAG|release]",
-			about: "again, until each answers",
+			usage: "start NAME... [within=1s] [build=TAG|release] [data=empty]",
+			about: "again, until each answers; data=empty removes the data directory first",
 			do:    (*scenarioRun).start,
 		},
 		"freeze": {
@@ -363,6 +363,14 @@ func (w *scenarioRun) start(words []string) error {
 			return nil
 		})
 		if err != nil {
+			return err
+		}
+	}
+	if data, given := a.options["data"]; given {
+		if data != "empty" {
+			return fmt.Errorf("data=%s: expected data=empty", data)
+		}
+		if err := w.each(a.names, func(m *machine) error { return os.RemoveAll(w.path(m.name)) }); err != nil {
 			return err
 		}
 	}
