@@ -39,7 +39,13 @@ type Caller struct {
 
 // NewCaller returns a Caller. It does not use the mesh yet.
 func NewCaller(self *local.Node, mesh Transport, members *List) *Caller {
-	return &Caller{self: self.Config.Node.Name, region: self.Config.Node.Region, now: self.Now, mesh: mesh, members: members}
+	return &Caller{
+		self:    self.Config.Node.Name,
+		region:  self.Config.Node.Region,
+		now:     self.Now,
+		mesh:    mesh,
+		members: members,
+	}
 }
 
 // CallAll calls a service of every node that has not left, this one included, and returns
