@@ -56,10 +56,11 @@ fmt: ## rewrite into house style
 	for m in . $(MODULES); do go -C $$m mod tidy || exit; done
 
 .PHONY: lint
-lint: ## golangci-lint with the import rules, golines and actionlint; changes nothing
+lint: ## golangci-lint with the import rules, golines, deadcode and actionlint; changes nothing
 	$(GOLINES) --diff
 	for m in . $(MODULES); do (cd $$m && $(GO_TOOL) golangci-lint run --allow-serial-runners --build-tags kubernetes,sso,llm) || exit; done
 	for m in . $(MODULES); do go -C $$m mod tidy -diff || exit; done
+	scripts/ci/deadcode.sh
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes=
 
 .PHONY: check
