@@ -33,19 +33,20 @@ const (
 
 // machine is one machine of the mesh, over all starts of its node.
 type machine struct {
-	world     *world
-	index     int
-	name      string
-	ip        string
-	dir       string // the data directory
-	starts    int
-	off       bool // switched off: its address does not answer
-	diskFails bool
-	noSeeds   bool          // its node starts without addresses to join
-	seeds     []*machine    // if not nil, they replace the seeds of the world
-	clock     atomic.Int64  // how far its wall clock is ahead, in ns
-	slow      time.Duration // extra delay of all that it sends
-	process   *process      // nil while down
+	world      *world
+	index      int
+	name       string
+	ip         string
+	dir        string // the data directory
+	starts     int
+	off        bool // switched off: its address does not answer
+	diskFails  bool
+	noSeeds    bool          // its node starts without addresses to join
+	seeds      []*machine    // if not nil, they replace the seeds of the world
+	clock      atomic.Int64  // how far its wall clock is ahead, in ns
+	slow       time.Duration // extra delay of all that it sends
+	capability int           // what its node reports from the next start on; zero means that of this release
+	process    *process      // nil while down
 
 	mu    sync.Mutex // guards acked
 	acked []*changeset
@@ -83,10 +84,11 @@ func (m *machine) start() {
 	log := w.log.logOf(m.name)
 	b.node = node.New(m.config(), "sim", &logs.Log{Events: log, Requests: log}).WithEnvironment(node.Environment{
 		Gossip: b.host, Listen: b.host.ListenStream,
-		Now:       func() time.Time { return time.Now().Add(time.Duration(m.clock.Load())) },
-		Dial:      func(ctx context.Context, _, addr string) (net.Conn, error) { return b.host.Dial(ctx, addr) },
-		CPUTime:   func() time.Duration { return 0 }, // the test's process has the CPU time of all meshes
-		LargeMesh: cmp.Or(w.scenario.largeMesh, 4),   // so that most meshes pass it up and down
+		Now:        func() time.Time { return time.Now().Add(time.Duration(m.clock.Load())) },
+		Dial:       func(ctx context.Context, _, addr string) (net.Conn, error) { return b.host.Dial(ctx, addr) },
+		CPUTime:    func() time.Duration { return 0 }, // the test's process has the CPU time of all meshes
+		Capability: m.capability,
+		LargeMesh:  cmp.Or(w.scenario.largeMesh, 4), // so that most meshes pass it up and down
 	})
 	transport := &http.Transport{
 		DisableKeepAlives: true,
