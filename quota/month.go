@@ -46,11 +46,8 @@ func (s *Secret) KeyAt(l *Limit, subject []byte, wallTime time.Time) Key {
 		return s.Key(l, subject)
 	}
 	m := monthAt(wallTime)
-	h := newHash(s)
-	h.word(uint64(l.id()))
-	h.word(uint64(m))
 	const mask = (monthCycle - 1) << monthShift
-	return Key(h.finish(subject, 16))&^mask | Key(m)<<monthShift&mask
+	return s.hash(subject, uint64(l.id()), uint64(m))&^mask | Key(m)<<monthShift&mask
 }
 
 // monthNear returns the month of a monthly quota's key, given a time within half a year of that month.
