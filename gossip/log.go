@@ -3,9 +3,10 @@ package gossip
 import (
 	"bytes"
 	"strings"
-	"time"
 
 	"github.com/rs/zerolog"
+
+	"golang.org/x/time/rate"
 )
 
 // logBridge turns the log lines of Serf and memberlist into structured events. A line
@@ -18,7 +19,7 @@ import (
 type logBridge struct {
 	log     zerolog.Logger
 	stats   *stats
-	rate    tokenBucket
+	rate    *rate.Limiter
 	repeats warningLimiter // memberlist would log a peer that it can't reach several times a second
 }
 
@@ -40,7 +41,7 @@ func (b *logBridge) Write(line []byte) (int, error) {
 	}
 	at := severity(level, text)
 	write := func() bool {
-		if !b.rate.take(time.Now()) {
+		if !b.rate.Allow() {
 			return false
 		}
 		b.log.WithLevel(at).Str("part", "serf").Msg(explained(string(text)))

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"golang.org/x/time/rate"
 )
 
 func TestLinesOfSerfAreForOperators(t *testing.T) {
@@ -19,7 +21,7 @@ func TestLinesOfSerfAreForOperators(t *testing.T) {
 		"[ERR] serf: Failed to decode tags: x": `"level":"error","part":"serf","message":"serf: Failed to decode tags: x"`,
 	} {
 		var out bytes.Buffer
-		b := &logBridge{log: zerolog.New(&out).Level(zerolog.InfoLevel), stats: &stats{}, rate: tokenBucket{rate: maxLogLines}}
+		b := &logBridge{log: zerolog.New(&out).Level(zerolog.InfoLevel), stats: &stats{}, rate: rate.NewLimiter(maxLogLines, maxLogLines)}
 		if _, err := b.Write([]byte("2026/01/02 15:04:05 " + line + "\n")); err != nil {
 			t.Fatal(err)
 		}
@@ -31,7 +33,7 @@ func TestLinesOfSerfAreForOperators(t *testing.T) {
 
 func TestAPeerThatCannotBeReachedIsLoggedOnceAMinute(t *testing.T) {
 	var out bytes.Buffer
-	b := &logBridge{log: zerolog.New(&out), stats: &stats{}, rate: tokenBucket{rate: maxLogLines}}
+	b := &logBridge{log: zerolog.New(&out), stats: &stats{}, rate: rate.NewLimiter(maxLogLines, maxLogLines)}
 	for _, peer := range []string{"a", "b", "a", "a", "b"} {
 		if _, err := b.Write([]byte("2026/01/02 15:04:05 [ERR] memberlist: Failed to send gossip to " + peer + ": network is unreachable\n")); err != nil {
 			t.Fatal(err)
@@ -45,7 +47,7 @@ func TestAPeerThatCannotBeReachedIsLoggedOnceAMinute(t *testing.T) {
 func TestAnErrorThatWasDroppedInAFloodIsLoggedAfterIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
-		b := &logBridge{log: zerolog.New(&out), stats: &stats{}, rate: tokenBucket{rate: maxLogLines}}
+		b := &logBridge{log: zerolog.New(&out), stats: &stats{}, rate: rate.NewLimiter(maxLogLines, maxLogLines)}
 		write := func(line string) {
 			if _, err := b.Write([]byte("2026/01/02 15:04:05 " + line + "\n")); err != nil {
 				t.Fatal(err)

@@ -15,6 +15,8 @@ import (
 	"github.com/meshgw/meshgw/gossip/stream"
 	"github.com/meshgw/meshgw/gossip/wire"
 	"github.com/meshgw/meshgw/internal/sched"
+
+	"golang.org/x/time/rate"
 )
 
 // replicator keeps the States of this node in sync with their replicas on other nodes. It
@@ -29,7 +31,7 @@ type replicator struct {
 	replicas map[string]*replica
 	stopped  chan struct{} // closed when the context of run ends
 	// rejectLogLimit limits the log lines about rejected data, which a hostile peer can send without end.
-	rejectLogLimit tokenBucket
+	rejectLogLimit *rate.Limiter
 }
 
 func newReplicator(
@@ -46,7 +48,7 @@ func newReplicator(
 		onListMismatch: func(string) {},
 		replicas:       map[string]*replica{},
 		stopped:        make(chan struct{}),
-		rejectLogLimit: tokenBucket{rate: 2},
+		rejectLogLimit: rate.NewLimiter(2, 2),
 	}
 	for name, state := range states {
 		r.replicas[name] = newReplica(name, state, members)
@@ -66,7 +68,7 @@ type replica struct {
 	wake        chan struct{}
 	serving     chan struct{} // has an element for each call of a peer that is being served
 	broadcasts  broadcastQueue
-	pushLimit   tokenBucket   // limits direct pushes, for each state separately, so that frequent load reports do not delay routes
+	pushLimit   *rate.Limiter // keeps direct pushes from delaying probes; each state has its own, so that load reports do not delay routes
 	pushPending atomic.Bool   // push changes to peers now, not only with the next gossip round
 	madeHere    atomic.Bool   // a change was made on this node, so no other node is pushing it yet
 	synced      chan struct{} // closed after the first comparison with a peer's replica
@@ -90,7 +92,7 @@ func newReplica(name string, state State, members *membership) *replica {
 		outOfSync: make(chan *wire.Message, 16),
 		wake:      make(chan struct{}, 1),
 		synced:    make(chan struct{}),
-		pushLimit: tokenBucket{rate: 250},
+		pushLimit: rate.NewLimiter(250, 250),
 	}
 	r.serving = make(chan struct{}, maxServing)
 	r.longExchange = make(chan struct{}, 1)
@@ -175,7 +177,7 @@ func (rep *replicator) merge(r *replica, data []byte) error {
 		return nil
 	}
 	rep.stats.reject(r.name, reasonOf(err))
-	if rep.rejectLogLimit.take(time.Now()) {
+	if rep.rejectLogLimit.Allow() {
 		rep.log.Warn().
 			Err(err).
 			Str("state", r.name).
@@ -237,7 +239,7 @@ func (rep *replicator) sendToPeers(r *replica, msg wire.Message, fanout int) {
 		return
 	}
 	for _, peer := range rep.members.randomPeers(fanout) {
-		if !r.pushLimit.take(time.Now()) {
+		if !r.pushLimit.Allow() {
 			rep.stats.pushesHeld.Add(1)
 			return
 		}

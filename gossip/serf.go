@@ -14,6 +14,8 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/meshgw/meshgw/gossip/transport"
+
+	"golang.org/x/time/rate"
 )
 
 // serfSockets are the open ports of one start of Serf.
@@ -171,7 +173,10 @@ func (m *Mesh) startSerf(socks *serfSockets) (*serfInstance, error) {
 		return nil, err
 	}
 	monitor := agent.NewLogWriter(512) // feeds `serf monitor`
-	out := io.MultiWriter(&logBridge{log: m.log, stats: &m.stats, rate: tokenBucket{rate: maxLogLines}}, monitor)
+	out := io.MultiWriter(
+		&logBridge{log: m.log, stats: &m.stats, rate: rate.NewLimiter(maxLogLines, maxLogLines)},
+		monitor,
+	)
 	a, err := agent.Create(ac, sc, io.MultiWriter(out, joinCommand{m.joiner}))
 	if err != nil {
 		socks.close()
