@@ -7,15 +7,12 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"syscall"
+
+	"github.com/coreos/go-systemd/v22/activation"
 
 	"github.com/meshgw/meshgw/dataplane/socket"
 )
-
-// firstDescriptor is the first one that systemd passes (SD_LISTEN_FDS_START).
-const firstDescriptor = 3
 
 // Listeners are the listening sockets that systemd keeps for this unit in its descriptor store, or has
 // opened for it (see sd_listen_fds(3)). A restart or a crash does not close them: clients wait until the
@@ -29,28 +26,12 @@ type Listeners struct {
 // PassedListeners returns what systemd has passed to this process. It may be called once.
 func PassedListeners() (*Listeners, error) {
 	l := &Listeners{used: map[string]io.Closer{}}
-	count, _ := strconv.Atoi(os.Getenv("LISTEN_FDS"))
-	isMine := os.Getenv("LISTEN_PID") == strconv.Itoa(os.Getpid())
-	names := strings.Split(os.Getenv("LISTEN_FDNAMES"), ":")
-	// Programs that this process starts must not inherit these variables.
-	for _, name := range []string{"LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES"} {
-		if err := os.Unsetenv(name); err != nil {
-			return l, err
-		}
-	}
-	if !isMine {
-		return l, nil
-	}
 	var errs []error
-	for i := range count {
-		name := ""
-		if i < len(names) {
-			name = names[i]
-		}
-		file := os.NewFile(uintptr(firstDescriptor+i), name)
+	for _, file := range activation.Files(true) { // programs that this process starts must not inherit the variables
+		name := file.Name()
 		ln, err := copySocket(file)
 		if err = errors.Join(err, file.Close()); err != nil {
-			errs = append(errs, fmt.Errorf("descriptor %d of systemd (%s): %w", firstDescriptor+i, name, err))
+			errs = append(errs, fmt.Errorf("descriptor %s of systemd: %w", name, err))
 			continue
 		}
 		l.names = append(l.names, name)
