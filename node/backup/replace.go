@@ -1,11 +1,12 @@
 package backup
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/meshgw/meshgw/internal/state/datadir"
 )
 
 // Replace writes a backup to path. An older file stays until the new file is whole and on disk. header is that of the
@@ -20,7 +21,7 @@ func Replace(path string, header Header, file []byte, warn func(string)) error {
 	content, _ := os.ReadFile(path) // an unreadable file is no backup
 	old, err := Parse(content)
 	if err != nil {
-		return writeWhole(path, file)
+		return datadir.WriteAtomically(path, file, nil)
 	}
 	if err := checkNotEmptied(old.Header, header); err != nil {
 		return err
@@ -28,35 +29,12 @@ func Replace(path string, header Header, file []byte, warn func(string)) error {
 	// A user may have caused the loss on purpose. A refusal would then stop the backups of a timer for good.
 	if loss := describeLoss(old.Header, header); loss != "" {
 		kept := path + "." + old.Created.Format("20060102T150405Z")
-		if err := writeWhole(kept, content); err != nil {
+		if err := datadir.WriteAtomically(kept, content, nil); err != nil {
 			return fmt.Errorf("keep the older backup, because %s: %w", loss, err)
 		}
 		warn(fmt.Sprintf("%s, so the older backup is kept as %s", loss, kept))
 	}
-	return writeWhole(path, file)
-}
-
-// writeWhole replaces a file in one step, and returns when the new content is on disk.
-func writeWhole(path string, file []byte) error {
-	folder := filepath.Dir(path)
-	temporary, err := os.CreateTemp(folder, "."+filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	_, err = temporary.Write(file)
-	err = errors.Join(err, temporary.Sync(), temporary.Close())
-	if err == nil {
-		err = os.Rename(temporary.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(temporary.Name())
-		return err
-	}
-	dir, err := os.Open(folder)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return datadir.WriteAtomically(path, file, nil)
 }
 
 // checkNotEmptied keeps the backup of an established mesh from being replaced by that of a young mesh. A single node

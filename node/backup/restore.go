@@ -284,7 +284,6 @@ func (d *newDir) giveToOwner(name string) error {
 // removeWritten undoes a restore that has failed, so that the command can be repeated.
 func (d *newDir) removeWritten() {
 	for _, name := range slices.Backward(d.written) {
-		d.Remove(name + ".new") // a full disk leaves a part of the file
 		d.Remove(name)
 	}
 }

@@ -351,12 +351,12 @@ func TestADamagedCertificateIsOrderedAnew(t *testing.T) {
 func TestCertificatesAreSavedWhenAFullDiskHasRoomAgain(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	blocked := filepath.Join(dir, stateFile+".new") // a directory there makes writing fail
-	if err := os.Mkdir(blocked, 0o700); err != nil {
-		t.Fatal(err)
-	}
 	synctest.Test(t, func(t *testing.T) {
 		a := open(t, dir, new(fakeKeyring))
+		blocked := filepath.Join(dir, stateFile) // a directory there makes writing fail
+		if err := os.Mkdir(blocked, 0o700); err != nil {
+			t.Fatal(err)
+		}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		go a.file.Run(ctx)

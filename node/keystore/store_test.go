@@ -230,14 +230,14 @@ func TestADiskThatHangsOverKeysHoldsUpNobody(t *testing.T) {
 	c := testStore(t, path)
 	c.fetch = func(context.Context, string) ([]byte, error) { return s.keySet(), nil }
 	slow := &source{location: "https://issuer.test/keys"}
-	pipe := filepath.Join(path, slow.copyName()+".new")
+	keys := c.Keys(slow.location)
+	pipe := filepath.Join(path, slow.copyName())
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() { defer close(ended); c.Run(ctx) }()
-	keys := c.Keys(slow.location)
 	for verifies(keys, s) != nil {
 		time.Sleep(time.Millisecond)
 	}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/disktest"
 )
 
 func TestTheOnlySoundSnapshotOutlivesAWriteThatFails(t *testing.T) {
@@ -15,9 +17,7 @@ func TestTheOnlySoundSnapshotOutlivesAWriteThatFails(t *testing.T) {
 	if err := os.Truncate(path, 10); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Mkdir(path+".new", 0o700); err != nil { // no table can be written
-		t.Fatal(err)
-	}
+	dir = disktest.CrampedPath(t, dir, tableFile+".previous.new") // no table can be written
 	for range 2 {
 		var log bytes.Buffer
 		r := livesIn(t, dir, &log)

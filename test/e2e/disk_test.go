@@ -195,11 +195,13 @@ func (w *world) stall(p *process) (pipes []string) {
 	w.t.Helper()
 	for _, name := range stalled() {
 		path := filepath.Join(w.dir, p.name, name)
-		_ = os.Remove(path)
-		if err := unix.Mkfifo(path+".new", 0o600); err != nil {
+		if err := unix.Mkfifo(path+".pipe", 0o600); err != nil {
 			w.t.Fatal(err)
 		}
-		pipes = append(pipes, path+".new")
+		if err := os.Rename(path+".pipe", path); err != nil {
+			w.t.Fatal(err)
+		}
+		pipes = append(pipes, path)
 	}
 	return pipes
 }

@@ -338,7 +338,7 @@ func TestAnInterruptedJoinContinuesWithANewerToken(t *testing.T) {
 	t.Parallel()
 	w := newEnrolledWorld(t)
 	a := w.enroll("a", []string{"init"})
-	obstacle := filepath.Join(w.dir, "b", "mesh-ca.pem.new") // this file is written after the keyring
+	obstacle := filepath.Join(w.dir, "b", "mesh-ca.pem") // this file is written after the keyring
 	if err := os.MkdirAll(filepath.Join(obstacle, "file"), 0o700); err != nil {
 		t.Fatal(err)
 	}

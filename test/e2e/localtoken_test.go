@@ -51,7 +51,7 @@ func TestCommandsOnTheMachineOfANodeFindItsToken(t *testing.T) {
 
 func TestANodeStartsThoughItCannotWriteItsToken(t *testing.T) {
 	w := newWorld(t)
-	if err := os.MkdirAll(filepath.Join(w.dir, "a", "admin.token.new", "in-the-way"), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Join(w.dir, "a", "admin.token", "in-the-way"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	a := w.start("a", w.guarded()...)

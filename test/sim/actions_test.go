@@ -295,7 +295,7 @@ func (m *machine) flipTable(r *rand.Rand) (string, error) {
 
 // tearNew leaves the temporary file of an interrupted write.
 func (m *machine) tearNew(*rand.Rand) (string, error) {
-	return "a torn write left behind", os.WriteFile(filepath.Join(m.dir, tableFile+".new"), []byte("meshgw ro"), 0o600)
+	return "a torn write left behind", os.WriteFile(filepath.Join(m.dir, "."+tableFile+"5577006791947779410"), []byte("meshgw ro"), 0o600)
 }
 
 func (m *machine) spoilIdentity(r *rand.Rand) (string, error) {

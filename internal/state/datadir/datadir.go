@@ -75,6 +75,7 @@ func Open(path string, log zerolog.Logger) (*Dir, error) {
 	_ = lock.Truncate(0)
 	_, _ = lock.WriteAt(fmt.Appendln(nil, os.Getpid()), 0)
 	d := &Dir{path: path, lock: lock, log: log}
+	d.removeTemporaryFiles()
 	d.findDamaged()
 	return d, nil
 }
@@ -152,10 +153,7 @@ func (d *Dir) write(name string, data []byte) error {
 			return err
 		}
 	}
-	if err := Replace(path, data); err != nil {
-		return err
-	}
-	return syncFolder(folder)
+	return Replace(path, data)
 }
 
 // Append adds data to the end of a file that Write has created. Once it has returned nil, the data outlives a crash.
@@ -266,22 +264,13 @@ func Replace(path string, data []byte) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return writeNow(path, data)
 	}
-	if err := writeSynced(path+".new", os.O_CREATE|os.O_TRUNC, data); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return WriteAtomically(path, data, nil)
 }
 
 // ReplaceAnywhere is Replace for a file that may be writable without its folder, as one that is mounted
 // alone. Such a file is written in place. Once ReplaceAnywhere has returned nil, the new content outlives a crash.
 func ReplaceAnywhere(path string, data []byte) error {
 	err := Replace(path, data)
-	if err == nil {
-		err = syncFolder(filepath.Dir(path))
-		if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
-			return nil // the file system cannot sync a folder
-		}
-	}
 	for _, fixed := range []error{syscall.EACCES, syscall.EPERM, syscall.EROFS, syscall.EBUSY} {
 		if errors.Is(err, fixed) {
 			return writeSynced(path, os.O_CREATE|os.O_TRUNC, data)

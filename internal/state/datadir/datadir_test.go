@@ -12,9 +12,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/renameio/v2"
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/internal/state/crdt"
+
+	"github.com/meshgw/meshgw/test/disktest"
 )
 
 func openDir(t *testing.T, path string) *Dir {
@@ -95,17 +98,11 @@ func TestAFullDiskGivesAnIdentityForOneStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	blocked := filepath.Join(path, identityFile+".new") // a directory cannot be written as a file
-	if err := os.Mkdir(blocked, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	again := &Dir{path: path, log: zerolog.Nop()}
+	again := &Dir{path: disktest.CrampedPath(t, path, identityFile), log: zerolog.Nop()}
 	if id, err := again.BeginAs("a"); err != nil || id.ID == "" || id.ID == first.ID || id.Node != "a" {
 		t.Errorf("with a full disk: %+v, %v", id, err)
 	}
-	if err := os.Remove(blocked); err != nil {
-		t.Fatal(err)
-	}
+	again.path = path
 	if id, err := again.BeginAs("a"); err != nil || id.ID != first.ID || id.Incarnation <= first.Incarnation {
 		t.Errorf("afterwards: %+v, %v", id, err)
 	}
@@ -151,8 +148,15 @@ func TestAWriteLeavesTheOldOrTheNew(t *testing.T) {
 		t.Fatal(err)
 	}
 	// A process that died in the middle of a write left this behind.
-	if err := os.WriteFile(filepath.Join(d.path, "f.new"), []byte("ne"), 0o600); err != nil {
+	left, err := renameio.TempFile(d.path, filepath.Join(d.path, "f"))
+	if err != nil {
 		t.Fatal(err)
+	}
+	defer left.Close()
+	d.Close()
+	d = openDir(t, d.path)
+	if _, err := os.Stat(left.Name()); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the temporary file is still there: %v", err)
 	}
 	if got, _ := d.Read("f"); string(got) != "old" {
 		t.Errorf("got %q", got)
@@ -214,5 +218,15 @@ func TestAPipeStaysAPipe(t *testing.T) {
 	}
 	if err := Replace("/dev/null", []byte("x")); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAReplacedFileIsPrivateWhateverItWasBefore(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "keyring.json")
+	if err := errors.Join(os.WriteFile(path, nil, 0o644), Replace(path, []byte("key"))); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("got %v, %v", info, err)
 	}
 }

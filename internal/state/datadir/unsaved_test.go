@@ -12,7 +12,7 @@ func TestAFailedWriteIsReportedUntilTheDiskWorksAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := openDir(t, t.TempDir())
 		// A directory cannot be written as a file.
-		if err := os.Mkdir(filepath.Join(d.path, "large.new"), 0o700); err != nil {
+		if err := os.Mkdir(filepath.Join(d.path, "large"), 0o700); err != nil {
 			t.Fatal(err)
 		}
 		writeSmall := func() {

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/enroll/membership"
 )
@@ -231,27 +232,12 @@ func (m *machine) writeData(f enroll.File) error {
 // replace writes a file atomically. If this process runs as root, the file gets the owner of like, which may be
 // nil. It follows no link at path, because the node's user may have put one there.
 func replace(path string, content []byte, mode fs.FileMode, like fs.FileInfo) error {
-	_ = os.Remove(path + ".new") // an interrupted command may have left keys there
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return withSudoHint(err)
-	}
-	_, err = f.Write(content)
-	if like != nil && os.Geteuid() == 0 {
-		if owner, ok := like.Sys().(*syscall.Stat_t); ok {
-			err = errors.Join(err, f.Chown(int(owner.Uid), int(owner.Gid)))
+	return withSudoHint(datadir.WriteAtomically(path, content, func(f *os.File) error {
+		if like != nil && os.Geteuid() == 0 {
+			if owner, ok := like.Sys().(*syscall.Stat_t); ok {
+				return errors.Join(f.Chown(int(owner.Uid), int(owner.Gid)), f.Chmod(mode))
+			}
 		}
-	}
-	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+		return f.Chmod(mode)
+	}))
 }
