@@ -60,7 +60,7 @@ func (s *state) setWriteTime(e *entry, c *changeset) {
 		at = old.writtenAt()
 	}
 	if ms := at.UnixMilli(); ms > 0 {
-		e.unknown = appendNumber(nil, fieldWrittenAt, uint64(ms))
+		e.unknown = protofields.AppendNumber(nil, fieldWrittenAt, uint64(ms))
 	}
 }
 

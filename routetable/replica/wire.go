@@ -97,19 +97,12 @@ func appendText(b []byte, num protowire.Number, s string) []byte {
 	return protowire.AppendString(protowire.AppendTag(b, num, protowire.BytesType), s)
 }
 
-func appendNumber(b []byte, num protowire.Number, n uint64) []byte {
-	if n == 0 {
-		return b
-	}
-	return protowire.AppendVarint(protowire.AppendTag(b, num, protowire.VarintType), n)
-}
-
 func appendStamp(b []byte, num protowire.Number, s crdt.Stamp) []byte {
 	if s.IsZero() {
 		return b
 	}
 	body := make([]byte, 0, 64) // usually stays on the stack, here and in similar places
-	return appendMessage(b, num, appendText(appendNumber(body, 1, s.Version), 2, s.Node))
+	return appendMessage(b, num, appendText(protofields.AppendNumber(body, 1, s.Version), 2, s.Node))
 }
 
 func readStamp(s *crdt.Stamp, data []byte) error {

@@ -106,7 +106,7 @@ func (c *changeset) encode() {
 	b = appendText(b, 3, c.author)
 	b = appendText(b, 4, c.message)
 	if !c.at.IsZero() {
-		b = appendNumber(b, 5, uint64(c.at.UnixNano()))
+		b = protofields.AppendNumber(b, 5, uint64(c.at.UnixNano()))
 	}
 	b = appendText(b, 6, c.rollback)
 	for _, w := range c.writes {
@@ -119,7 +119,7 @@ func (c *changeset) encode() {
 	b = appendStamp(b, 8, c.floor)
 	b = appendStamp(b, 9, c.next.stamp)
 	if !c.next.at.IsZero() {
-		b = appendNumber(b, 10, uint64(c.next.at.UnixNano()))
+		b = protofields.AppendNumber(b, 10, uint64(c.next.at.UnixNano()))
 	}
 	c.raw = b
 	c.sum = sha256.Sum256(b)

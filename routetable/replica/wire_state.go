@@ -81,7 +81,7 @@ func (s *state) appendState(b []byte, has map[string]uint64, whole bool) []byte 
 	}
 	b = appendVersions(b, 5, base)
 	if whole {
-		b = appendNumber(b, 6, 1)
+		b = protofields.AppendNumber(b, 6, 1)
 	}
 	head := protowire.AppendVarint(protowire.AppendTag(nil, 3, protowire.BytesType), uint64(len(b)-start))
 	return slices.Insert(b, start, head...) // without a copy of the whole table
@@ -168,7 +168,7 @@ type message struct {
 	setAside   crdt.Stamp // newest changeset of the sender's table, if that has ended a process
 }
 
-func messageHeader() []byte { return appendNumber(nil, 1, wireFormat) }
+func messageHeader() []byte { return protofields.AppendNumber(nil, 1, wireFormat) }
 
 func (r reader) message(data []byte) (m message, _ error) {
 	if len(data) > maxWire {

@@ -203,7 +203,7 @@ func AppendResponse(b []byte, all []Status, retryAfter string) []byte {
 			code = codeOverLimit
 		}
 	}
-	b = appendNumber(b, 1, code)
+	b = protofields.AppendNumber(b, 1, code)
 	for i := range all {
 		b = appendMessage(b, 2, all[i].append)
 	}
@@ -223,38 +223,35 @@ func HealthResponse(isServing bool) []byte {
 	if isServing {
 		status = serving
 	}
-	message := appendNumber(nil, 1, status)
+	message := protofields.AppendNumber(nil, 1, status)
 	return append([]byte{0, 0, 0, 0, byte(len(message))}, message...)
 }
 
 func (s *Status) append(b []byte) []byte {
 	if s.Over {
-		b = appendNumber(b, 1, codeOverLimit)
+		b = protofields.AppendNumber(b, 1, codeOverLimit)
 	} else {
-		b = appendNumber(b, 1, codeOK)
+		b = protofields.AppendNumber(b, 1, codeOK)
 	}
 	switch {
 	case s.Unlimited:
-		return appendNumber(b, 3, math.MaxUint32)
+		return protofields.AppendNumber(b, 3, math.MaxUint32)
 	case s.Name == "":
 		return b
 	}
 	b = appendMessage(b, 2, func(b []byte) []byte {
-		b = appendNumber(b, 1, uint64(min(s.Requests, math.MaxUint32)))
-		b = appendNumber(b, 2, unitOf(s.Per))
+		b = protofields.AppendNumber(b, 1, uint64(min(s.Requests, math.MaxUint32)))
+		b = protofields.AppendNumber(b, 2, unitOf(s.Per))
 		return appendText(b, 3, s.Name)
 	})
-	b = appendNumber(b, 3, uint64(min(max(0, s.Remaining), math.MaxUint32)))
+	b = protofields.AppendNumber(b, 3, uint64(min(max(0, s.Remaining), math.MaxUint32)))
 	return appendMessage(b, 4, func(b []byte) []byte {
-		return appendNumber(appendNumber(b, 1, uint64(s.Reset/time.Second)), 2, uint64(s.Reset%time.Second))
+		return protofields.AppendNumber(
+			protofields.AppendNumber(b, 1, uint64(s.Reset/time.Second)),
+			2,
+			uint64(s.Reset%time.Second),
+		)
 	})
-}
-
-func appendNumber(b []byte, field protowire.Number, n uint64) []byte {
-	if n == 0 {
-		return b
-	}
-	return protowire.AppendVarint(protowire.AppendTag(b, field, protowire.VarintType), n)
 }
 
 func appendText(b []byte, field protowire.Number, text string) []byte {

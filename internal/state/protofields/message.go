@@ -33,9 +33,7 @@ func (m Message) Append(b []byte, most int) []byte {
 				b = protowire.AppendFixed32(b, math.Float32bits(float32(min(*v, math.MaxFloat32))))
 			}
 		default:
-			if n := number(field); n != 0 {
-				b = protowire.AppendVarint(protowire.AppendTag(b, num, protowire.VarintType), n)
-			}
+			b = AppendNumber(b, num, number(field))
 		}
 	}
 	return b
@@ -116,4 +114,12 @@ func (m Message) Set(f Field, most int) error {
 		return fmt.Errorf("field %d: %w", f.Num, ErrMalformed)
 	}
 	return nil
+}
+
+// AppendNumber appends a varint field, unless n is zero.
+func AppendNumber(b []byte, num protowire.Number, n uint64) []byte {
+	if n == 0 {
+		return b
+	}
+	return protowire.AppendVarint(protowire.AppendTag(b, num, protowire.VarintType), n)
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/meshgw/meshgw/internal/state/protofields"
 )
 
 // The messages of OTLP, in opentelemetry/proto/trace/v1/trace.proto and
@@ -25,10 +27,7 @@ const (
 type message []byte
 
 func (m message) varint(field protowire.Number, v uint64) message {
-	if v == 0 {
-		return m
-	}
-	return protowire.AppendVarint(protowire.AppendTag(m, field, protowire.VarintType), v)
+	return protofields.AppendNumber(m, field, v)
 }
 
 func (m message) fixed32(field protowire.Number, v uint32) message {
