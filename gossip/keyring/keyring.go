@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/meshgw/meshgw/internal/text/textfile"
 )
@@ -35,7 +36,10 @@ var errForm = errors.New("want a JSON array of base64 keys, as meshgw keygen --k
 func Parse(data []byte) ([][]byte, error) {
 	text, err := textfile.DecodeJSON(data)
 	if at, ok := errors.AsType[*textfile.Error](err); ok {
-		return nil, fmt.Errorf("line %d: %w", at.Line, errForm)
+		if strings.HasPrefix(at.Cause, "expected JSON:") { // the JSON parser quotes the file
+			return nil, fmt.Errorf("line %d: %w", at.Line, errForm)
+		}
+		return nil, err
 	}
 	var encoded []string
 	if json.Unmarshal(text, &encoded) != nil {

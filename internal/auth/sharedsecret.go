@@ -20,8 +20,11 @@ const (
 )
 
 var (
-	errSecretText = fmt.Errorf("expected a shared secret, which is one line of up to %d bytes of text", maxSharedSecret)
-	errPublicKey  = errors.New(
+	errSecretText = fmt.Errorf(
+		"expected a shared secret, which is one line of up to %d bytes of text in UTF-8",
+		maxSharedSecret,
+	)
+	errPublicKey = errors.New(
 		"expected a shared secret, got a key or certificate: anyone who has a public key could sign tokens with it, so use jwks instead",
 	)
 )

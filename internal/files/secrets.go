@@ -29,7 +29,7 @@ func (s Secrets) Read(path string, limit int) ([]byte, error) {
 	}
 	if s != nil {
 		if content, _, ok := s(name); ok {
-			return content, nil
+			return fromOldFormats(content), nil
 		}
 	}
 	return nil, fmt.Errorf("the mesh has no secret %s", name)

@@ -11,7 +11,7 @@ func TestSettingsHoweverTheFileIsSaved(t *testing.T) {
 	const clean = "# grüße\nnode:\n  name: eu-1\n  weight: \"7\"\ngossip:\n  join: \"127.0.0.1:1, 127.0.0.1:2\"\n"
 	for name, saved := range map[string]string{
 		"clean": clean, "byte order mark": "\ufeff" + clean, "line ends of Windows": strings.ReplaceAll(clean, "\n", "\r\n"), "line ends of an old Mac": strings.ReplaceAll(clean, "\n", "\r"),
-		"no-break spaces": strings.ReplaceAll(clean, "  ", "\u00a0\u00a0"), "a zero-width space": strings.ReplaceAll(clean, "eu-1", "eu-1\u200b"), "no last line end": strings.TrimSpace(clean),
+		"no last line end": strings.TrimSpace(clean),
 	} {
 		cfg, err := Load(nil, nil, write(t, saved))
 		if err != nil || cfg.Node.Name != "eu-1" || cfg.Node.Weight != 7 || !slices.Equal(cfg.Gossip.Join, []string{"127.0.0.1:1", "127.0.0.1:2"}) {
@@ -20,6 +20,7 @@ func TestSettingsHoweverTheFileIsSaved(t *testing.T) {
 	}
 	for saved, want := range map[string]string{
 		"node:\n\tname: eu-1\n":           ":2:1: expected spaces, got a tab",
+		"node:\n\u00a0\u00a0name: eu-1\n": ":2:1: the text that begins here contains a no-break space",
 		"- node: {name: a}\n":             ":1:1: want settings with keys",
 		"listen: {more: a}\n":             ":1:16: listen.more: want a list",
 		"cache: {size: 10m}\n":            "10MiB",

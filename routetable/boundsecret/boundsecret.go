@@ -106,7 +106,10 @@ func Load(
 	return c.Credential, nil
 }
 
-var errCredential = fmt.Errorf("expected a credential, which is one line of up to %d ASCII characters", maxCredential)
+var errCredential = fmt.Errorf(
+	"expected a credential, which is one line of up to %d ASCII characters in a UTF-8 file",
+	maxCredential,
+)
 
 // normalize checks c, and writes each origin with its port and in lower case.
 func (c *content) normalize() error {

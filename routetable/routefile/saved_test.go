@@ -29,7 +29,6 @@ func TestARouteFileHoweverItIsSaved(t *testing.T) {
 		for how, saved := range map[string]string{
 			"byte order mark": "\ufeff" + clean, "UTF-16": wide(clean), "line ends of Windows": strings.ReplaceAll(clean, "\n", "\r\n"),
 			"line ends of an old Mac": strings.ReplaceAll(clean, "\n", "\r"), "no last line end": strings.TrimRight(clean, "\n"),
-			"no-break spaces": strings.ReplaceAll(clean, "\n  ", "\n\u00a0\u00a0"), "space at the ends": strings.ReplaceAll(clean, "\n", "\u00a0\n"),
 		} {
 			f, err := routefile.Decode(tabletest.Env, routefile.Source{Name: name, Data: []byte(saved)})
 			if err != nil || !reflect.DeepEqual(f.Spec, want) {
@@ -71,6 +70,9 @@ func TestMessagesNameTheCause(t *testing.T) {
 		"routes: [{name: \"a\u00a0b\", respond: {status: 200}}]":               `got "a\u00a0b"; the quoted text contains a no-break space (U+00A0)`,
 		"routes: [{name: a\u200bb, respond: {status: 200}}]":                   "contains a zero-width space (U+200B)",
 		"routes: [{name: r, upstream: \"shop\u00a0\"}]":                        `upstream "shop\u00a0" does not exist; the quoted text contains a no-break space`,
+		"routes:\n\u00a0\u00a0- name: r\n":                                     "contains a no-break space",
+		"routes:\n  - name: r\n    match: {path: /a\u00a0}\n":                  "f.yaml:3:19: the text that begins here contains a no-break space",
+		"{\n\u00a0\"routes\": []}":                                             "no-break space",
 		"routes:\n  - name: r\n\tupstream: u\n":                                "f.yaml:3:1: expected spaces, got a tab",
 		"routes:\n  - name: r\n    # gr\xfc\xdfe\n":                            "f.yaml:3:9: expected UTF-8, got the byte 0xfc: save the file again as UTF-8",
 	} {

@@ -135,7 +135,7 @@ func parse(from Source, env func(string) (string, bool)) (*node, routetable.Prob
 		message := fmt.Sprintf("the file is too large: %d bytes, at most %d are allowed", len(data), MaxSize)
 		return nil, routetable.Problems{{File: name, Message: message}}
 	}
-	data, err := textfile.DecodeYAML(data)
+	data, err := textfile.DecodeUTF8(data) // DecodeYAML would parse the text before its values are counted
 	if at, ok := errors.AsType[*textfile.Error](err); ok {
 		return nil, routetable.Problems{{File: name, Line: at.Line, Column: at.Column, Message: at.Cause}}
 	}
@@ -177,6 +177,9 @@ func parse(from Source, env func(string) (string, bool)) (*node, routetable.Prob
 				i+1,
 			)
 			break
+		}
+		if at := textfile.CheckSpaces(doc); at != nil {
+			return nil, routetable.Problems{file.problem(at.Line, at.Column, "", "%s", at.Cause)}
 		}
 		root = g.build(doc, 0)
 	}

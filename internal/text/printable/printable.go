@@ -163,3 +163,15 @@ func (w Writer) escape(r rune) string {
 	high, low := utf16.EncodeRune(r)
 	return fmt.Sprintf(`\u%04x\u%04x`, high, low)
 }
+
+// ShellWord quotes text for a shell if necessary. The text may come from a client, as a request ID does.
+func ShellWord(text string) string {
+	plain := func(r rune) bool {
+		return (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') ||
+			strings.ContainsRune("-_.:/@%+,=", r)
+	}
+	if text != "" && strings.TrimFunc(text, plain) == "" && !strings.HasPrefix(text, "-") {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

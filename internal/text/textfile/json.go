@@ -4,12 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
+	"unicode/utf8"
 )
 
-// DecodeJSON does the same as DecodeYAML, but returns an error if the text is not valid
+// DecodeJSON does the same as DecodeUTF8, but returns an error if the text is not valid
 // JSON.
 func DecodeJSON(data []byte) ([]byte, error) {
-	text, err := DecodeYAML(data)
+	text, err := DecodeUTF8(data)
 	if err != nil {
 		return nil, err
 	}
@@ -19,7 +20,14 @@ func DecodeJSON(data []byte) ([]byte, error) {
 		if at, ok := errors.AsType[*json.SyntaxError](err); ok {
 			offset = min(max(0, int(at.Offset)-1), len(text))
 		}
-		return nil, errorAt(text, offset, "expected JSON: "+strings.TrimPrefix(err.Error(), "json: "))
+		cause := "expected JSON: " + strings.TrimPrefix(err.Error(), "json: ")
+		r, _ := utf8.DecodeRune(text[offset:])
+		if name := Invisible(string(r)); name != "" {
+			cause = "expected JSON, got " + name + ": replace it with a plain space"
+		} else if r == '`' {
+			cause = "expected JSON, got " + codeFence
+		}
+		return nil, errorAt(text, offset, cause)
 	}
 	return text, nil
 }

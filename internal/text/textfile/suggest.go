@@ -2,7 +2,10 @@ package textfile
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/agnivade/levenshtein"
 )
 
 // DidYouMean returns the end of an error message that suggests the known key most similar to word, as
@@ -29,29 +32,12 @@ func DidYouMean(word string, known map[string]struct{}) string {
 	return fmt.Sprintf(", did you mean %q?", best)
 }
 
-// editDistance returns the Damerau-Levenshtein distance (optimal string alignment) of a and
-// b.
+// editDistance returns the Levenshtein distance of a and b, but counts two swapped letters as one edit if they are the
+// only difference.
 func editDistance(a, b string) int {
-	before := make([]int, len(b)+1)
-	last := make([]int, len(b)+1)
-	row := make([]int, len(b)+1)
-	for j := range last {
-		last[j] = j
+	d := levenshtein.ComputeDistance(a, b)
+	if d == 2 && slices.Equal(slices.Sorted(strings.SplitSeq(a, "")), slices.Sorted(strings.SplitSeq(b, ""))) {
+		return 1
 	}
-	for i := 1; i <= len(a); i++ {
-		row[0] = i
-		for j := 1; j <= len(b); j++ {
-			cost := 1
-			if a[i-1] == b[j-1] {
-				cost = 0
-			}
-			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+cost)
-			isTransposed := i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1]
-			if isTransposed {
-				row[j] = min(row[j], before[j-2]+1)
-			}
-		}
-		before, last, row = last, row, before
-	}
-	return last[len(b)]
+	return d
 }

@@ -24,11 +24,20 @@ func SyntaxError(data []byte, err error) *Error {
 		s.at.Line--
 		s.at.Column = 1
 	}
-	if at := s.usual(); at != nil {
-		return at
+	at := s.usual()
+	if at == nil {
+		at = &Error{Line: max(1, s.at.Line), Column: max(1, s.at.Column), Cause: s.cause()}
 	}
-	return &Error{Line: max(1, s.at.Line), Column: max(1, s.at.Column), Cause: s.cause()}
+	for n := min(s.at.Line, len(s.lines)); n > 0; n-- {
+		if name := misplacedSpace(s.line(n)); name != "" {
+			at.Cause += fmt.Sprintf("; line %d contains %s, which is not a space in YAML", n, name)
+			break
+		}
+	}
+	return at
 }
+
+const codeFence = "a Markdown code fence: remove the lines with ```"
 
 // syntax is an error of the YAML parser with the text.
 type syntax struct {
@@ -58,6 +67,8 @@ func (s *syntax) usual() *Error {
 		switch {
 		case n == s.at.Line && strings.HasPrefix(strings.TrimLeft(s.line(n), " "), "\t"):
 			return &Error{Line: n, Column: 1, Cause: "expected spaces, got a tab: YAML is indented with spaces"}
+		case n == s.at.Line && strings.HasPrefix(line, "```"):
+			return &Error{Line: n, Column: 1, Cause: "expected YAML, got " + codeFence}
 		case template.MatchString(s.line(n)), n == s.at.Line && template.MatchString(line):
 			return &Error{
 				Line:   n,

@@ -1,9 +1,8 @@
-// Package textfile decodes text files as editors, shells and spreadsheets save them. It handles byte
-// order marks, UTF-16, Windows and classic Mac line endings, and no-break spaces that were copied from
-// a web page. All parsers therefore get the same plain text.
+// Package textfile decodes text files as editors, shells and spreadsheets save them: in UTF-8, or in UTF-16 with a byte
+// order mark, and with the line endings of any system. It guesses and repairs nothing.
 //
 //   - textfile.go decodes any text.
-//   - yaml.go and json.go also clean up the white space of these formats.
+//   - yaml.go and json.go report unusual spaces that would change the meaning of these formats.
 //   - jsonasyaml.go prepares JSON for a YAML parser, and syntax.go explains that parser's errors.
 //   - suggest.go finds the intended key for a mistyped key.
 //
@@ -12,12 +11,13 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	encoding "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // Error is the position in a file that is not valid text, and the reason.
@@ -31,53 +31,35 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Cause) }
 
-const (
-	byteOrderMark = "\ufeff"
-	endOfFile     = 0x1a // Ctrl+Z, which DOS editors append
-	saveAgain     = ": save the file again as UTF-8"
-)
+const saveAgain = ": save the file again as UTF-8"
 
-// Decode returns text with \n line endings and without byte order marks. UTF-16 is
-// converted to UTF-8. Other text is returned unchanged, even if it is not valid UTF-8: see
-// DecodeUTF8. The data is not copied if nothing changes. The error is an *Error.
+// Decode returns text with \n line endings and without a byte order mark. UTF-16 is converted to UTF-8. Other text is
+// returned unchanged, even if it is not valid UTF-8: see DecodeUTF8. The error is an *Error.
 func Decode(data []byte) ([]byte, error) {
-	if kind := documentKind(data); kind != "" {
-		return nil, errorAt(data, 0, "expected plain text, got "+kind)
+	text, _, err := transform.Bytes(encoding.BOMOverride(transform.Nop), data)
+	if err != nil {
+		return nil, errorAt(text, len(text), err.Error()+saveAgain)
 	}
-	if order := utf16Order(data); order != nil {
-		text, err := decodeUTF16(data, order)
-		if err != nil {
-			return nil, err
-		}
-		data = text
+	if bytes.IndexByte(text, '\r') >= 0 {
+		text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
-	if bytes.IndexByte(data, '\r') >= 0 {
-		data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
-		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
+	if i := bytes.IndexByte(text, 0); i >= 0 {
+		return nil, errorAt(
+			text,
+			i,
+			"expected plain text, got a zero byte (U+0000), as in a compressed file, a workbook, "+
+				"or UTF-16 without a byte order mark: unpack the file, or save it as plain text or CSV in UTF-8",
+		)
 	}
-	data = bytes.TrimSuffix(bytes.TrimPrefix(data, []byte(byteOrderMark)), []byte{endOfFile})
-	// Joined files may have a byte order mark at the start of any line.
-	if joined := []byte("\n" + byteOrderMark); bytes.Contains(data, joined) {
-		data = bytes.ReplaceAll(data, joined, []byte("\n"))
+	if i := bytes.IndexByte(text, 0x1a); i >= 0 {
+		return nil, errorAt(text, i, "expected plain text, got the control character Ctrl+Z (U+001A): remove it")
 	}
-	if i := bytes.IndexByte(data, 0); i >= 0 {
-		const message = "the text contains a zero byte (U+0000), as if part of the file were UTF-16"
-		return nil, errorAt(data, i, message+saveAgain)
+	replacement := []byte("\ufffd") // the decoder puts it in place of broken UTF-16
+	if i := bytes.Index(text, replacement); i >= 0 && !bytes.Contains(data, replacement) {
+		return nil, errorAt(text, i, "incomplete character in a UTF-16 file"+saveAgain)
 	}
-	return data, nil
-}
-
-// documentKind describes a file that people take for a text file, or returns "".
-func documentKind(data []byte) string {
-	switch {
-	case bytes.HasPrefix(data, []byte("\x1f\x8b")):
-		return "a file compressed by gzip: unpack it first"
-	case bytes.HasPrefix(data, []byte("PK\x03\x04")):
-		return "a ZIP archive or an office document: unpack it, or save it as plain text"
-	case bytes.HasPrefix(data, []byte(`{\rtf`)):
-		return "a formatted document (RTF): save it as plain text"
-	}
-	return ""
+	return text, nil
 }
 
 // DecodeUTF8 does the same as Decode, but returns an error if the text is not valid UTF-8.
@@ -94,55 +76,6 @@ func DecodeUTF8(data []byte) ([]byte, error) {
 			return nil, errorAt(text, len(text)-len(rest), message)
 		}
 		rest = rest[size:]
-	}
-	return text, nil
-}
-
-// utf16Order returns the byte order of UTF-16 text, or nil for other text. Without a byte
-// order mark it counts zero bytes: in UTF-16 every second byte of ASCII text is zero.
-func utf16Order(data []byte) binary.ByteOrder {
-	switch {
-	case bytes.HasPrefix(data, []byte{0xff, 0xfe}):
-		return binary.LittleEndian
-	case bytes.HasPrefix(data, []byte{0xfe, 0xff}):
-		return binary.BigEndian
-	}
-	const sampleSize = 1024
-	var zeros [2]int // at even and at odd offsets
-	for i, c := range data[:min(len(data), sampleSize)] {
-		if c == 0 {
-			zeros[i%2]++
-		}
-	}
-	half := min(len(data), sampleSize) / 4 // half of the characters looked at
-	switch {
-	case zeros[1] > half && zeros[0] < half/4+1:
-		return binary.LittleEndian
-	case zeros[0] > half && zeros[1] < half/4+1:
-		return binary.BigEndian
-	}
-	return nil
-}
-
-func decodeUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
-	text := make([]byte, 0, len(data))
-	for i := 0; i < len(data); i += 2 {
-		if i+1 == len(data) {
-			return nil, errorAt(text, len(text), "incomplete character at the end of a UTF-16 file"+saveAgain)
-		}
-		r := rune(order.Uint16(data[i:]))
-		if utf16.IsSurrogate(r) {
-			pair := unicode.ReplacementChar
-			if i+3 < len(data) {
-				pair = utf16.DecodeRune(r, rune(order.Uint16(data[i+2:])))
-			}
-			if pair == unicode.ReplacementChar {
-				return nil, errorAt(text, len(text), "incomplete character in a UTF-16 file"+saveAgain)
-			}
-			r = pair
-			i += 2
-		}
-		text = utf8.AppendRune(text, r)
 	}
 	return text, nil
 }
@@ -183,11 +116,11 @@ func Trim(s string) string {
 }
 
 // isOtherSpace reports whether r looks like a space, but is not one to a parser.
-func isOtherSpace(r rune) bool { return r > ' ' && unicode.Is(unicode.Zs, r) }
+func isOtherSpace(r rune) bool { return r >= utf8.RuneSelf && unicode.Is(unicode.Zs, r) }
 
 // isZeroWidth reports whether r is invisible: joiners, direction marks, byte order marks,
 // soft hyphens.
-func isZeroWidth(r rune) bool { return r > ' ' && unicode.Is(unicode.Cf, r) }
+func isZeroWidth(r rune) bool { return r >= utf8.RuneSelf && unicode.Is(unicode.Cf, r) }
 
 // Plain replaces unusual spaces by plain ones and removes invisible characters. It is for
 // text such as names and keys, where neither has a meaning.

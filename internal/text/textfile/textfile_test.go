@@ -1,7 +1,6 @@
 package textfile_test
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"strings"
@@ -23,18 +22,13 @@ func in16(text string, order binary.AppendByteOrder) string {
 func TestOneTextHoweverItIsSaved(t *testing.T) {
 	const clean = "# grüße 😀\nalice:x\n\nbob:y\n"
 	for name, saved := range map[string]string{
-		"as it is":                    clean,
-		"byte order mark":             "\ufeff" + clean,
-		"line ends of Windows":        strings.ReplaceAll(clean, "\n", "\r\n"),
-		"line ends of an old Mac":     strings.ReplaceAll(clean, "\n", "\r"),
-		"end of file of DOS":          strings.ReplaceAll(clean, "\n", "\r\n") + "\x1a",
-		"UTF-16 LE with mark":         in16("\ufeff"+clean, binary.LittleEndian),
-		"UTF-16 BE with mark":         in16("\ufeff"+clean, binary.BigEndian),
-		"UTF-16 LE without mark":      in16(clean, binary.LittleEndian),
-		"UTF-16 BE without mark":      in16(clean, binary.BigEndian),
-		"UTF-16 LE, ends of Windows":  in16("\ufeff"+strings.ReplaceAll(clean, "\n", "\r\n"), binary.LittleEndian),
-		"files with marks, joined":    "\ufeff# grüße 😀\nalice:x\n\n\ufeffbob:y\n",
-		"joined, with ends of lines…": "\ufeff# grüße 😀\r\nalice:x\r\n\r\n\ufeffbob:y\r\n",
+		"as it is":                   clean,
+		"byte order mark":            "\ufeff" + clean,
+		"line ends of Windows":       strings.ReplaceAll(clean, "\n", "\r\n"),
+		"line ends of an old Mac":    strings.ReplaceAll(clean, "\n", "\r"),
+		"UTF-16 LE with mark":        in16("\ufeff"+clean, binary.LittleEndian),
+		"UTF-16 BE with mark":        in16("\ufeff"+clean, binary.BigEndian),
+		"UTF-16 LE, ends of Windows": in16("\ufeff"+strings.ReplaceAll(clean, "\n", "\r\n"), binary.LittleEndian),
 	} {
 		if got, err := textfile.DecodeUTF8([]byte(saved)); err != nil || string(got) != clean {
 			t.Errorf("%s: got %q, %v", name, got, err)
@@ -49,13 +43,14 @@ func TestWhatIsNoTextIsRefusedWithItsLine(t *testing.T) {
 		cause        string
 	}{
 		"Latin-1":                  {"a: b\n# gr\xfc\xdfe\n", 2, 5, "expected UTF-8, got the byte 0xfc"},
-		"UTF-16 after UTF-8":       {"a: b\nc: d\n" + in16("e: f\n", binary.LittleEndian), 3, 2, "as if part of the file were UTF-16"},
-		"half of the last unit":    {in16("a: b\nc: d\n", binary.LittleEndian) + "\n", 3, 1, "incomplete character at the end"},
+		"UTF-16 after UTF-8":       {"a: b\nc: d\n" + in16("e: f\n", binary.LittleEndian), 3, 2, "UTF-16 without a byte order mark"},
+		"UTF-16 without a mark":    {in16("a: b\n", binary.BigEndian), 1, 1, "UTF-16 without a byte order mark"},
+		"end of file of DOS":       {"a: b\r\n\x1a", 2, 1, "Ctrl+Z"},
+		"half of the last unit":    {in16("\ufeffa: b\nc: d\n", binary.LittleEndian) + "\n", 3, 1, "incomplete character"},
 		"half a pair in UTF-16":    {"\xff\xfea\x00\n\x00\x3d\xd8b\x00", 2, 1, "incomplete character"},
 		"half a pair, at the end":  {"\xff\xfea\x00\n\x00\x3d\xd8", 2, 1, "incomplete character"},
-		"gzip":                     {"\x1f\x8b\x08\x00\x00", 1, 1, "compressed by gzip"},
-		"an office document":       {"PK\x03\x04\x14\x00", 1, 1, "save it as plain text"},
-		"formatted text of a Mac":  {"{\\rtf1\\ansi routes: []}", 1, 1, "save it as plain text"},
+		"gzip":                     {"\x1f\x8b\x08\x00\x00", 1, 4, "unpack the file"},
+		"an office document":       {"PK\x03\x04\x14\x00", 1, 6, "a workbook"},
 		"zeros of a damaged disk…": {"a: b\n" + strings.Repeat("\x00", 4096), 2, 1, "U+0000"},
 	} {
 		_, err := textfile.DecodeUTF8([]byte(c.saved))
@@ -66,10 +61,14 @@ func TestWhatIsNoTextIsRefusedWithItsLine(t *testing.T) {
 	}
 }
 
-func TestCleanTextIsNotCopied(t *testing.T) {
-	clean := bytes.Repeat([]byte("a: b\n"), 1000)
-	if text, err := textfile.DecodeYAML(clean); err != nil || &text[0] != &clean[0] {
-		t.Errorf("another text, %v", err)
+func TestTheIntendedKeyIsSuggested(t *testing.T) {
+	known := map[string]struct{}{"port": {}, "root": {}, "tls": {}, "timeout": {}}
+	for typed, want := range map[string]string{
+		"prot": `"port"?`, "tsl": `"tls"?`, "TimeOuts": `"timeout"?`, "pest": "", "port": "",
+	} {
+		if got := strings.TrimPrefix(textfile.DidYouMean(typed, known), ", did you mean "); got != want {
+			t.Errorf("%s: got %q, want %q", typed, got, want)
+		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/internal/pemfile"
+	"github.com/meshgw/meshgw/internal/text/textfile"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/files"
 )
@@ -95,7 +96,7 @@ func readTokens(path string) (map[digest]bool, error) {
 	}
 	tokens := map[digest]bool{}
 	for line := range strings.Lines(data) {
-		line = strings.TrimSpace(line)
+		line = textfile.Trim(line)
 		if line != "" && line[0] != '#' {
 			tokens[sha256.Sum256([]byte(line))] = true
 		}

@@ -144,7 +144,7 @@ func (f *File) checkDistinct() {
 // isJSON reports whether a text begins like JSON. A title above a CSV header may begin with a bracket too.
 func isJSON(text []byte) bool {
 	start := strings.Join(strings.Fields(textfile.Plain(string(text[:min(len(text), 200)]))), "")
-	start = strings.TrimPrefix(strings.TrimPrefix(start, "```"), "json") // a Markdown code fence
+	start = strings.TrimPrefix(strings.TrimPrefix(start, "```"), "json") // the JSON reader explains a code fence
 	hasPrefix := func(prefix string) bool { return strings.HasPrefix(start, prefix) }
 	return slices.ContainsFunc([]string{"{", "[{", "[]"}, hasPrefix)
 }

@@ -28,9 +28,6 @@ const maxTitleLines = 50
 
 // readTable finds the header and the separator, and splits the rows into cells.
 func readTable(text string, chosen map[string]string) (*table, error) {
-	if strings.HasPrefix(text, "PK\x03\x04") {
-		return nil, errors.New("this is a workbook or an archive: save the sheet as CSV")
-	}
 	start, separator := findHeader(text, chosen)
 	if separator == 0 {
 		return nil, errors.New("expected JSON, or CSV with a header such as tenant,plan,key. " +
@@ -52,7 +49,13 @@ func readTable(text string, chosen map[string]string) (*table, error) {
 		return nil, err
 	}
 	t := &table{header: rows[0]}
-	t.rows = slices.DeleteFunc(rows[1:], t.isDecoration)
+	t.rows = slices.DeleteFunc(rows[1:], t.hasNoData)
+	for _, r := range t.rows {
+		if r.hasOneCell() && printedTable.MatchString(r.cells[0]) {
+			return nil, fmt.Errorf("row %d: expected CSV, got a table as a database client or a chat prints it: "+
+				"export the data as CSV, for example with psql --csv", r.line)
+		}
+	}
 	return t, nil
 }
 
@@ -122,14 +125,16 @@ func cleanCell(cell string) string {
 	return cell
 }
 
-// decoration matches an empty row, a comment, a rule, a code fence, and the count of rows that a database client prints.
-var decoration = regexp.MustCompile(`^(#.*|[-+=\x60]*|\(\d+ rows?( affected)?\))$`)
+// printedTable matches a rule, a code fence, and the count of rows that a database client prints.
+var printedTable = regexp.MustCompile(`^([-+=\x60]*|\(\d+ rows?( affected)?\))$`)
 
-// isDecoration reports whether a row has no data. Joined files repeat their header.
-func (t *table) isDecoration(r row) bool {
-	hasData := func(cell string) bool { return strings.Trim(cell, "-") != "" }
-	if !slices.ContainsFunc(r.cells[1:], hasData) && decoration.MatchString(r.cells[0]) {
-		return true
-	}
-	return slices.Equal(r.cells, t.header.cells)
+// hasOneCell reports whether all cells after the first are empty, or are parts of a rule.
+func (r row) hasOneCell() bool {
+	return !slices.ContainsFunc(r.cells[1:], func(cell string) bool { return strings.Trim(cell, "-") != "" })
+}
+
+// hasNoData reports whether a row is empty, is a comment, or repeats the header, as in joined files.
+func (t *table) hasNoData(r row) bool {
+	isEmpty := !slices.ContainsFunc(r.cells, func(cell string) bool { return cell != "" })
+	return isEmpty || (r.hasOneCell() && strings.HasPrefix(r.cells[0], "#")) || slices.Equal(r.cells, t.header.cells)
 }
