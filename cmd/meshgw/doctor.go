@@ -10,6 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/text/printable"
 )
 
 func doctorCommand() *cobra.Command {
@@ -62,18 +63,10 @@ func (diagnosisFailed) Is(target error) bool { return target == errUsage }
 func clientArgs(cmd *cobra.Command) (flags string) {
 	for _, name := range []string{"admin", "ca", "cert", "key"} {
 		if value := cmd.Flag(name).Value.String(); value != "" {
-			flags += " --" + name + " " + shellQuote(value)
+			flags += " --" + name + " " + printable.ShellWord(value)
 		}
 	}
 	return flags
-}
-
-// shellQuote quotes text for a shell if necessary.
-func shellQuote(text string) string {
-	if !strings.ContainsAny(text, " \t\n'\"\\$`&|;<>()*?[]{}~#!") {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 // withClientArgs adds flags to a suggested meshgw command that connects to a node, before its

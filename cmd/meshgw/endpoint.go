@@ -18,6 +18,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/text/printable"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
 )
@@ -67,7 +68,7 @@ The output then lists the nodes that still send requests or do not respond.`,
 					upstream,
 					effect,
 					unit,
-					shellQuote(args[0]),
+					printable.ShellWord(args[0]),
 				)
 			}
 		}
@@ -103,7 +104,7 @@ func endpointUndrainCommand() *cobra.Command {
 				return err
 			}
 			for _, upstream := range unknown {
-				printf(cmd.ErrOrStderr(), unknownWeightWarning, upstream, shellQuote(args[0]))
+				printf(cmd.ErrOrStderr(), unknownWeightWarning, upstream, printable.ShellWord(args[0]))
 			}
 			weightIn = func(upstream string) *int { return before[upstream] }
 		} else if *weight < 1 {
@@ -344,7 +345,7 @@ func waitDrained(
 				"%s gets no new clients (%s checked). Its sticky sessions go on.\nBefore you stop it, run: meshgw endpoint drain %s\n",
 				endpoint,
 				count(len(use.Nodes), "node"),
-				shellQuote(endpoint),
+				printable.ShellWord(endpoint),
 			)
 			return nil
 		case idleSince.IsZero():

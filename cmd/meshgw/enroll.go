@@ -14,6 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/text/printable"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/enroll/setup"
@@ -175,7 +176,7 @@ func printSetup(w io.Writer, r setup.Result) {
 	case r.HasService:
 		printf(w, "Start the node with:\n  systemctl enable --now meshgw\n")
 	default:
-		printf(w, "Start the node with:\n  meshgw agent --config %s\n", shellQuote(r.Config))
+		printf(w, "Start the node with:\n  meshgw agent --config %s\n", printable.ShellWord(r.Config))
 	}
 }
 
@@ -301,7 +302,7 @@ func revokeNode(cmd *cobra.Command, client *api.Client, request api.RevokeReques
 	}
 	if !r.Removed && !request.DryRun {
 		printf(w, "%s is still in the member list. When it is shown as failed, run: meshgw remove %s\n",
-			r.Node, shellQuote(r.Node))
+			r.Node, printable.ShellWord(r.Node))
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/text/printable"
 )
 
 func requestsCommand() *cobra.Command {
@@ -84,8 +85,8 @@ func requestsCommandFor(query string) string {
 	words := []string{"meshgw", "requests"}
 	for _, name := range slices.Sorted(maps.Keys(conditions)) {
 		if name != "since" { // the newest requests are listed anyway
-			flag := "--" + strings.ReplaceAll(name, "_", "-")
-			words = append(words, shellQuote(flag), shellQuote(conditions.Get(name)))
+			flag := "--" + printable.ShellWord(strings.ReplaceAll(name, "_", "-"))
+			words = append(words, flag, printable.ShellWord(conditions.Get(name)))
 		}
 	}
 	return strings.Join(words, " ")

@@ -16,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/state/confirm"
+	"github.com/meshgw/meshgw/internal/text/printable"
 )
 
 const timeoutUsage = "how long --wait waits (default 30s, or until the late nodes have been failed for 5s)"
@@ -174,7 +175,7 @@ func lateError(w api.Wait, version uint64, s api.Status) error {
 		}
 	}
 	if gone != "" {
-		lines = append(lines, "if the node will not come back, remove it: meshgw remove "+shellQuote(gone))
+		lines = append(lines, "if the node will not come back, remove it: meshgw remove "+printable.ShellWord(gone))
 	}
 	return errors.New(strings.Join(lines, "\n"))
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/printable"
 )
 
 // Commands that findings suggest. Each can be run as printed, with programs that nodes
@@ -36,15 +37,16 @@ const (
 	showClock     = "date -u"
 )
 
-func showUpstream(name string) string  { return "meshgw status --upstream " + shellQuote(name) }
-func checkFile(file string) string     { return "meshgw routes validate " + shellQuote(file) }
-func diffFile(file string) string      { return "meshgw routes diff " + shellQuote(file) }
-func showRoute(host string) string     { return "ip route get " + shellQuote(host) }
-func showMount(dir string) string      { return "findmnt -T " + shellQuote(dir) }
-func showDisk(dir string) string       { return "df -h " + shellQuote(dir) }
-func trace(requestID string) string    { return "meshgw trace " + shellQuote(requestID) }
-func undrain(node string) string       { return "meshgw undrain " + shellQuote(node) }
-func undoChange(version string) string { return "meshgw routes undo " + shellQuote(version) }
+func showUpstream(name string) string { return "meshgw status --upstream " + printable.ShellWord(name) }
+
+func checkFile(file string) string     { return "meshgw routes validate " + printable.ShellWord(file) }
+func diffFile(file string) string      { return "meshgw routes diff " + printable.ShellWord(file) }
+func showRoute(host string) string     { return "ip route get " + printable.ShellWord(host) }
+func showMount(dir string) string      { return "findmnt -T " + printable.ShellWord(dir) }
+func showDisk(dir string) string       { return "df -h " + printable.ShellWord(dir) }
+func trace(requestID string) string    { return "meshgw trace " + printable.ShellWord(requestID) }
+func undrain(node string) string       { return "meshgw undrain " + printable.ShellWord(node) }
+func undoChange(version string) string { return "meshgw routes undo " + printable.ShellWord(version) }
 
 // listRequests returns the command that lists the requests matching f. It ignores the filters that no finding uses.
 func listRequests(f api.RequestFilter) string {
@@ -52,7 +54,7 @@ func listRequests(f api.RequestFilter) string {
 	flags := [][2]string{{"route", f.Route}, {"upstream", f.Upstream}, {"status", f.Status}, {"error", f.Error}}
 	for _, flag := range flags {
 		if flag[1] != "" {
-			words = append(words, "--"+flag[0], shellQuote(flag[1]))
+			words = append(words, "--"+flag[0], printable.ShellWord(flag[1]))
 		}
 	}
 	if f.SlowerThan > 0 {
@@ -62,31 +64,31 @@ func listRequests(f api.RequestFilter) string {
 }
 
 func undrainRegion(scope api.RegionScope) string {
-	command := "meshgw region undrain " + shellQuote(scope.Region)
+	command := "meshgw region undrain " + printable.ShellWord(scope.Region)
 	if scope.Upstream != "" {
-		command += " --upstream " + shellQuote(scope.Upstream)
+		command += " --upstream " + printable.ShellWord(scope.Upstream)
 	}
 	return command
 }
 
 // removeMember is for machines that are gone for good, so its comment names the alternative.
 func removeMember(node string) string {
-	return "meshgw remove " + shellQuote(node) + " # only if it will not come back; otherwise start it again"
+	return "meshgw remove " + printable.ShellWord(node) + " # only if it will not come back; otherwise start it again"
 }
 
 // removeUnreachable is for a node that may still be running, so its comment names the condition.
 func removeUnreachable(node string) string {
-	return "meshgw remove " + shellQuote(node) + " # only if its machine is gone for good"
+	return "meshgw remove " + printable.ShellWord(node) + " # only if its machine is gone for good"
 }
 
 // revokeMember is for a revocation that was interrupted, so its comment names the condition.
 func revokeMember(node string) string {
-	return "meshgw remove " + shellQuote(node) + " --revoke # unless that command is still running"
+	return "meshgw remove " + printable.ShellWord(node) + " --revoke # unless that command is still running"
 }
 
 // removeSet is for a region that was closed, so its comment names the alternative.
 func removeSet(name, region string) string {
-	return "meshgw endpoint-set remove " + shellQuote(name) + " --region " + shellQuote(region) +
+	return "meshgw endpoint-set remove " + printable.ShellWord(name) + " --region " + printable.ShellWord(region) +
 		" # only if the region will never have nodes again"
 }
 
@@ -94,16 +96,16 @@ func removeSet(name, region string) string {
 // verified, because curl does not know the CA of the upstream.
 func testEndpoint(url string) string {
 	if socket, ok := strings.CutPrefix(url, "unix:"); ok {
-		path := shellQuote(strings.TrimPrefix(socket, "//"))
+		path := printable.ShellWord(strings.TrimPrefix(socket, "//"))
 		return "curl -i --max-time 5 --unix-socket " + path + " http://localhost/"
 	}
 	if scheme, address, _ := strings.Cut(url, "://"); scheme == "tcp" || scheme == "tls" {
-		return "curl -v --max-time 5 " + shellQuote("telnet://"+address)
+		return "curl -v --max-time 5 " + printable.ShellWord("telnet://"+address)
 	}
 	if strings.HasPrefix(url, "https:") {
-		return "curl -ik --max-time 5 " + shellQuote(url)
+		return "curl -ik --max-time 5 " + printable.ShellWord(url)
 	}
-	return "curl -i --max-time 5 " + shellQuote(url)
+	return "curl -i --max-time 5 " + printable.ShellWord(url)
 }
 
 // replaceTable is for a table that has ended the process of a node.
@@ -122,16 +124,3 @@ func restart(node, how string) string {
 
 // onNode adds a shell comment with the node on which to run the command.
 func onNode(node, command string) string { return command + " # on " + node }
-
-// shellQuote quotes text for a shell if necessary. Some of it comes from clients, such as
-// request ids.
-func shellQuote(text string) string {
-	plain := func(r rune) bool {
-		return (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') ||
-			strings.ContainsRune("-_.:/@%+,=", r)
-	}
-	if text != "" && strings.TrimFunc(text, plain) == "" && !strings.HasPrefix(text, "-") {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}

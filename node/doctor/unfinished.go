@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/printable"
 )
 
 // Unfinished has operations that were started and never completed, and problems that only
@@ -212,7 +213,7 @@ func firstOfFiles(paths []string) string {
 func removeFiles(node string, paths []string) string {
 	command := []string{"rm"}
 	for _, path := range paths {
-		command = append(command, shellQuote(path))
+		command = append(command, printable.ShellWord(path))
 	}
 	return onNode(node, strings.Join(command, " ")) + ", if no entry is missing"
 }
