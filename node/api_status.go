@@ -73,14 +73,6 @@ func (n *Node) Bans() []api.Ban { return n.bans.Bans() }
 // ServedCertificates implements admin.Node.
 func (n *Node) ServedCertificates() []api.ServedCertificate { return n.certificateAdmin().Served() }
 
-// AwaitsRoutes returns why this node does not have the route table of its mesh yet, or "" if it is not waiting for it.
-func (n *Node) AwaitsRoutes() string {
-	if !n.startup.AwaitsRoutes() {
-		return ""
-	}
-	return n.startup.Reason()
-}
-
 // queries returns the handlers of Serf queries.
 func (n *Node) queries() map[string]func([]byte) []byte {
 	return map[string]func([]byte) []byte{
