@@ -19,7 +19,7 @@ func TestMistakesInFlagsAreNamed(t *testing.T) {
 		"--deliver a=http://127.0.0.1 --deliver a=http://x": "is given twice",
 		"--attempts 0":                                      "--attempts",
 		"--attempts=0":                                      "--attempts: must be at least 1",
-		"letters -all drop orders 7":                        "--all",
+		"letters drop --all orders 7":                       "--all",
 		"--group a.b":                                       "--group",
 		"--broker amqp://127.0.0.1 --group mine":            "RabbitMQ has no groups",
 		"--listen 8090":                                     "is not HOST:PORT",
