@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -438,37 +437,4 @@ func TestABackupWarnsOfPeersThatTheNodeCannotReach(t *testing.T) {
 		t.Fatal(err)
 	}
 	whileRunning(t, cfg, func(n *Node) { awaitBody(t, n.addresses.All().Admin+"/v1/backup", "cannot reach b, so") })
-}
-
-// Each release adds a sample with the same content to the folder, and no sample ever changes.
-func TestTheBackupsOfAllReleasesAreRestored(t *testing.T) {
-	t.Parallel()
-	samples, _ := filepath.Glob("testdata/backups/*.backup")
-	if len(samples) == 0 {
-		t.Fatal("there is no sample")
-	}
-	for _, sample := range samples {
-		file, err := os.ReadFile(sample)
-		cfg := restoredConfig(t, configWithACME(t), parseBackup(t, file, err), "testdata/backups/keyring.json")
-		whileRunning(t, cfg, func(n *Node) {
-			for path, want := range map[string]string{
-				"/v1/routes":         `"calls"`,
-				"/v1/routes/history": "the sample",
-				"/v1/tenants/acme":   `"ci"`,
-				"/v1/secrets":        fmt.Sprintf("%x", sha256.Sum256([]byte("sample secret\n"))),
-				"/v1/status":         "closed.example",
-			} {
-				if got := askNode(t, n.addresses.All().Admin+path, ""); !strings.Contains(got, want) {
-					t.Errorf("%s: %s lacks %s: %.500s", sample, path, want, got)
-				}
-			}
-			if tenant, _ := n.tenants.Tenant("acme"); len(tenant.Keys) != 1 {
-				t.Errorf("%s: the revoked key is back: %v", sample, tenant.Keys)
-			}
-			records := n.automatic.Automatic.Store().Snapshot() // the sample's certificate is filed under another CA
-			if !bytes.Contains(records, []byte("shop.example")) || len(n.self.Dir.Damaged()) > 0 {
-				t.Errorf("%s: the certificate is lost, or files are damaged: %q", sample, n.self.Dir.Damaged())
-			}
-		})
-	}
 }

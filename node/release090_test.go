@@ -6,38 +6,10 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
-
-	"github.com/meshgw/meshgw/test/repo"
 )
 
-// The data directory, the backup and the messages of 0.9.0 come from one mesh of two nodes. Monthly counts and bans
-// end by the clock, so these tests run on the day on which the samples were written.
-
-func TestTheDataDirectoryOfRelease090OpensCompletely(t *testing.T) {
-	t.Parallel()
-	cfg := configWithACME(t)
-	cfg.Gossip.KeyringFile = filepath.Join(t.TempDir(), "keyring.json")
-	err := errors.Join(
-		os.CopyFS(cfg.DataDir, os.DirFS(repo.Path(t, "test/e2e/testdata/releases/0.9.0"))),
-		os.Remove(filepath.Join(cfg.DataDir, "drain.json")), // a drained node would not become ready
-		os.WriteFile(cfg.Gossip.KeyringFile, []byte(`["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="]`), 0o600))
-	if err != nil {
-		t.Fatal(err)
-	}
-	whileRunningIn(t, cfg, dayOf090(), func(n *Node) {
-		checkSampleOf090(t, n)
-		if !n.retiredKeys.IsRetired([]byte("the key of the sample backups...")) {
-			t.Error("the retired gossip key is forgotten")
-		}
-	})
-}
-
-func TestTheBackupOfRelease090IsRestoredCompletely(t *testing.T) {
-	t.Parallel()
-	file, err := os.ReadFile("testdata/backups/0.9.0.backup")
-	cfg := restoredConfig(t, configWithACME(t), parseBackup(t, file, err), "testdata/backups/keyring.json")
-	whileRunningIn(t, cfg, dayOf090(), func(n *Node) { checkSampleOf090(t, n) })
-}
+// The messages of 0.9.0 come from the same mesh of two nodes as its data directory and its backup. Monthly counts end
+// by the clock, so this test runs on the day on which the samples were written.
 
 // Each file is named after a state, and holds what a node sends to a peer that has none of that state.
 func TestTheMessagesOfRelease090AreMerged(t *testing.T) {

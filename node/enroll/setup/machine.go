@@ -16,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/enroll/membership"
+	"github.com/meshgw/meshgw/node/migrate"
 )
 
 const (
@@ -56,6 +57,9 @@ func inspect(ctx context.Context, o Options) (*machine, error) {
 	m.dataDir = absolute(cmp.Or(last(o.Flags["data-dir"]), dirSoFar))
 	m.keyring = m.settings.get("keyring")
 	if _, err := os.ReadDir(m.dataDir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, withSudoHint(err)
+	}
+	if err := migrate.Check(m.dataDir); err != nil && !o.Force { // a forced join moves the data aside
 		return nil, withSudoHint(err)
 	}
 	m.isMember = membership.Exists(m.dataDir) && m.settings.get("mesh-cert") == ""

@@ -224,3 +224,15 @@ func TestInitAcceptsAReadOnlySettingsFileThatNeedsNoChange(t *testing.T) {
 		t.Errorf("a flag that contradicts the file: got the error %v", err)
 	}
 }
+
+func TestInitRefusesADirectoryThatALaterReleaseHasMigrated(t *testing.T) {
+	o := withSettings(t, "")
+	o.Flags = nil
+	write(t, dataFile(o, "manifest.json"), `{"migration": 1000000}`)
+	if _, err := setup.Init(t.Context(), o); err == nil || !strings.Contains(err.Error(), "a later release") {
+		t.Errorf("got %v", err)
+	}
+	if _, err := os.Stat(dataFile(o, "keyring.json")); err == nil {
+		t.Error("init has written a keyring")
+	}
+}
