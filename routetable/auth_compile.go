@@ -162,17 +162,6 @@ func (r *CompiledRoute) ClaimsInUse() (names []string) {
 	return append(names, r.Spec.Cache.Claims()...)
 }
 
-// hasClaimThatLooksLikeText reports whether version 0.3.0 would take a claim's placeholder for literal text. That
-// version rejects all other claims as unknown placeholders.
-func (r *Route) hasClaimThatLooksLikeText() bool {
-	for _, claim := range r.claimsInHeaders {
-		if !check.IsToken(claim) {
-			return true
-		}
-	}
-	return false
-}
-
 // HasQueryKeys reports whether the rule reads API keys from the query.
 func (r *CompiledRoute) HasQueryKeys() bool {
 	return slices.ContainsFunc(r.Auth, func(a Auth) bool { return a.queryKey() != "" })

@@ -124,18 +124,6 @@ func conditionsOf(rules []*CompiledRoute) iter.Seq[*match.Route[CompiledRoute]] 
 	}
 }
 
-// packageWelcome is the response of the route that the packages install. Packages up to 0.4.0 gave that route no
-// precedence, so it hid the first routes of their users.
-const packageWelcome = "meshgw is running. Its routes are in /etc/meshgw/routes.yaml.\n"
-
-func precedenceOf(r *Route) int {
-	isPackageWelcome := r.Name == "welcome" && r.Respond != nil && r.Respond.Body == packageWelcome
-	if r.Precedence == nil && isPackageWelcome {
-		return -maxPrecedence
-	}
-	return valueOr(r.Precedence, 0)
-}
-
 // compileMatches compiles the matches of a rule.
 func compileMatches(r *CompiledRoute) []match.Match[CompiledRoute] {
 	matches := r.Spec.Match

@@ -4,6 +4,22 @@
 // A node calls Run after it has locked the directory and before it loads a state, and "meshgw backup restore" calls it
 // too. Run calls every step each time, and a step recognizes old data by its content. A crash between two steps, a lost
 // manifest, or an earlier release that has used the directory in between thus needs no special case.
+//
+// Values that are replicated or hashed cannot be migrated. If one node rewrote them, its digest would differ from that
+// of its peers. Their readers stay, in a file oldformats.go of these packages:
+//
+//   - routetable: wrapped routes, and the welcome route of 0.4.0
+//   - routetable/replica: entries without a time, and repeated entries
+//   - internal/state/crdt, node/certificates/issuance: limit secrets and ACME accounts without a date
+//   - internal/state/owned: values without a time
+//   - node/enroll: the mesh CA of 0.4.0
+//
+// Two more packages have such a file, because their conversions need a loaded state:
+//
+//   - internal/state/saved: only a state's decoder can tell a file without a checksum from a damaged file
+//   - node/routes: a source.json without objects is completed from the route file and the table
+//
+// The files of that name in node/limits and node/limits/books have the step for monthly counts.
 package migrate
 
 import (

@@ -380,26 +380,7 @@ func (f *routeFile) lastApplied(now fileState) appliedSource {
 		}
 		return was
 	}
-	if !now.changed { // saved by an older version, which did not keep the objects
-		was.Objects = f.markUnapplied(now.objects)
-		return was
-	}
-	store := f.routes.store.Store
-	owned := map[string]bool{}
-	for _, o := range store.Owned(f.path, author(f.path)) {
-		owned[o.String()] = true
-		object := sourceObject{ID: o.String(), File: f.path, Data: o.Content}
-		if o.Node == f.routes.cfg.Node || isHere[object.ID] {
-			// An object from another node's file may only be deleted by that file.
-			was.Objects = append(was.Objects, object)
-		}
-	}
-	for _, o := range now.objects {
-		if t := store.Trace(o.id(), o.Data); !owned[o.ID] && t.Held { // deleted by another edit since
-			was.Objects = append(was.Objects, o)
-		}
-	}
-	return was
+	return f.withRecoveredObjects(was, now)
 }
 
 // idsOf returns the set of the ids of objects.

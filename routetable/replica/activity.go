@@ -35,9 +35,7 @@ func (s *state) findPrograms() (all []Source) {
 			objects[e.source]++
 		}
 	}
-	for _, c := range s.history { // the entries that version 0.3.0 wrote have no time
-		wrote(c.author, c.at)
-	}
+	s.writesInHistory(wrote)
 	for _, source := range slices.Sorted(maps.Keys(objects)) {
 		name, _ := ProgramOf(source)
 		all = append(all, Source{Name: name, Objects: objects[source], WrittenAt: last[source]})

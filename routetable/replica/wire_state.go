@@ -130,13 +130,10 @@ func (p *wireState) add(e *entry) error {
 	return nil
 }
 
-// sort sorts the entries, and returns an error if an object has two different entries. It drops equal entries, which
-// the files, backups and messages of release 0.8.0 can have.
+// sort sorts the entries, and returns an error if an object has two different entries.
 func (p *wireState) sort() error {
 	slices.SortFunc(p.entries, func(a, b *entry) int { return a.Compare(b.ID) })
-	p.entries = slices.CompactFunc(p.entries, func(a, b *entry) bool {
-		return a.ID == b.ID && a.stamp == b.stamp && a.sum == b.sum
-	})
+	p.entries = withoutRepeats(p.entries)
 	for i, e := range p.entries {
 		if i > 0 && p.entries[i-1].ID == e.ID {
 			return wireErrorf("invalid", "object %s twice", e.ID)

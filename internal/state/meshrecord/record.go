@@ -83,7 +83,8 @@ type Record struct {
 }
 
 // Open reads the record, and writes the first one if there is none. A node must call it before it saves any state.
-// A directory that has data but no record is therefore from an earlier release, and counts as complete.
+// A directory that has data but no record therefore counts as complete: it is from an earlier release, or an operator has
+// deleted the record. The same holds for a damaged record, once the operator has accepted the loss.
 func Open(dir Dir, hasData bool, log zerolog.Logger) (*Record, error) {
 	data, err := dir.Read(File)
 	if err != nil {

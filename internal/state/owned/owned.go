@@ -150,10 +150,7 @@ func (m *Map) Find(key string) (v Value, version uint64, ok bool) {
 	}
 	v, err := decode(data)
 	version = m.Version(key)
-	if v.Source != "" && v.WrittenAt.IsZero() { // written by version 0.3.0, whose versions are times
-		v.WrittenAt = timeOf(version)
-	}
-	return v, version, err == nil
+	return v.dated(version), version, err == nil
 }
 
 // PrepareWrite returns a message for Merge that sets the value of a key, and changes nothing itself. It returns

@@ -35,10 +35,6 @@ func checksumHeader(snapshot []byte) []byte {
 	return binary.BigEndian.AppendUint64(header, xxhash.Sum64(snapshot))
 }
 
-// lacksChecksum reports whether a file is just its snapshot, with neither a checksum nor encryption. A release without
-// checksums has written it. It has to be written again, because its entries may never change.
-func lacksChecksum(file, snapshot []byte) bool { return len(file) > 0 && bytes.Equal(file, snapshot) }
-
 // verifyChecksum returns a file without its header. A file may have no header, and it may go on after the bytes that
 // the header covers, because releases without checksums append to the file of pending changes.
 func verifyChecksum(file []byte) ([]byte, error) {
