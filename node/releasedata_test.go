@@ -308,6 +308,9 @@ func (s sample) dump(t *testing.T, n *Node) string {
 
 	// A digest covers every entry of a state, also those that no call shows, such as removals and private keys.
 	dumpedAbove := []string{limitsState, ledgerState, bansState, certificatesState}
+	if s.name == "0.3.0" { // a node gives random IDs to the entries of that release
+		dumpedAbove = append(dumpedAbove, endpointSetsState, secretsState)
+	}
 	digests := map[string]string{}
 	for _, row := range n.States().Replicated() {
 		if (row.File != nil || row.Name == routesState) && !slices.Contains(dumpedAbove, row.Name) {
