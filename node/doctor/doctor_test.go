@@ -128,8 +128,8 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 	}{
 		"a table that was set aside": {
 			func(r *doctor.Survey) {
-				drift(api.DriftNode{Name: "eu-2", RoutesVersion: 11, RoutesDigest: "ff", VersionsBehind: 1, Code: api.PendingSetAside, Reason: "it crashed", Since: ago(time.Minute)})(r)
-				r.Answers[1].Routes.Pending = []api.Pending{{Kind: "version", Name: "12@eu-1", Reason: "it crashed"}}
+				drift(api.DriftNode{Name: "eu-2", RoutesVersion: 11, RoutesDigest: "ff", VersionsBehind: 1, Code: api.DriftNotServed, Reason: "it crashed", Since: ago(time.Minute)})(r)
+				r.Answers[1].Routes.Pending = []api.Pending{{Kind: "version", Name: "12@eu-1", Code: api.PendingSetAside, Reason: "it crashed"}}
 			},
 			"routes",
 			[]string{"version 12@eu-1 is not served: it crashed"},
