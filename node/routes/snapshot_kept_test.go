@@ -5,8 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/meshgw/meshgw/test/disktest"
 )
 
 func TestTheOnlySoundSnapshotOutlivesAWriteThatFails(t *testing.T) {
@@ -17,16 +15,21 @@ func TestTheOnlySoundSnapshotOutlivesAWriteThatFails(t *testing.T) {
 	if err := os.Truncate(path, 10); err != nil {
 		t.Fatal(err)
 	}
-	dir = disktest.CrampedPath(t, dir, tableFile+".previous.new") // no table can be written
 	for range 2 {
 		var log bytes.Buffer
 		r := livesIn(t, dir, &log)
 		if v := r.Table().Version(); v != 1 {
 			t.Fatalf("version %d, want 1; log %s", v, log.String())
 		}
+		if err := os.Mkdir(path, 0o700); err != nil { // no table can be written
+			t.Fatal(err)
+		}
 		if err := r.dir.WriteKeeping(tableFile, r.store.Snapshot()); err == nil {
 			t.Fatal("the write did not fail")
 		}
 		r.dir.Close()
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
