@@ -40,6 +40,8 @@ func newDisk() *disk { return &disk{files: map[string][]byte{}, left: -1} }
 func (d *disk) Read(name string) ([]byte, error) { return d.files[name], nil }
 func (d *disk) SetAside(name string, _ error)    { delete(d.files, name) }
 
+func (d *disk) SetAsideUnrecovered(name string, why error) { d.SetAside(name, why) }
+
 func (d *disk) Write(name string, data []byte) error {
 	if d.left == 0 {
 		return errors.New("crashed")
