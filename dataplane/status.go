@@ -339,6 +339,3 @@ type UnansweredStatus struct {
 	Since    time.Time
 	InUse    bool // the endpoint still gets requests
 }
-
-// TenantLimit returns the name of a tenant's limit, as in LimitStatus and in responses.
-func TenantLimit(tenant string) string { return live.TenantLimit(tenant) }

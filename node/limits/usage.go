@@ -11,7 +11,7 @@ import (
 // maxShownKeys is how many keys of a limit are shown.
 const maxShownKeys = 20
 
-// tenantPrefix is what dataplane.TenantLimit puts before the name of a tenant.
+// tenantPrefix is what live.TenantLimit puts before the name of a tenant.
 const tenantPrefix = "tenant/"
 
 // Usage returns those of all that have to do with asked, with their keys as this node knows them.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy"
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy/policykeys"
 )
 
 // policyFor returns a Policy for an object in the namespace shop.
@@ -154,8 +155,8 @@ func TestEachKeyOfAPolicyHolds(t *testing.T) {
   buffer_body: 1MiB, encoded_slashes: keep, error_pages: [{body: sorry}], limits: [{rate: 5/s}], max_body: 1MiB, retries: {attempts: 3}, timeouts: {request: 5s}, upgrade: websocket}`)
 	upstream := parse[map[string]any](t, `{balance: {policy: ewma}, circuit_breaker: {consecutive_failures: 9}, failover: {regions: [us]}, health_check: {path: /well}, max_connections: 7,
   max_pending: 8, outlier: {max_ejected_percent: 10}, retries: {budget_percent: 5}, timeouts: {connect: 1s}}`)
-	if !slices.Equal(slices.Sorted(maps.Keys(route)), policy.RouteKeys()) || !slices.Equal(slices.Sorted(maps.Keys(upstream)), policy.UpstreamKeys()) {
-		t.Fatalf("want a value for each of %v and %v", policy.RouteKeys(), policy.UpstreamKeys())
+	if !slices.Equal(slices.Sorted(maps.Keys(route)), policykeys.Route()) || !slices.Equal(slices.Sorted(maps.Keys(upstream)), policykeys.Upstream()) {
+		t.Fatalf("want a value for each of %v and %v", policykeys.Route(), policykeys.Upstream())
 	}
 	asJSON := func(value any) string {
 		text, err := json.Marshal(value)

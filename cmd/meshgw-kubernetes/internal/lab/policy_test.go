@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy"
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy/policykeys"
 )
 
 // The API server refuses a wrong value in each field of a Policy, and says in which.
@@ -51,7 +52,7 @@ func TestEachFieldOfAPolicyIsChecked(t *testing.T) {
 		})
 	}
 	t.Logf("%d fields", fields)
-	if fields < len(policy.RouteKeys())+len(policy.UpstreamKeys()) {
+	if fields < len(policykeys.Route())+len(policykeys.Upstream()) {
 		t.Error("some keys are missing")
 	}
 }

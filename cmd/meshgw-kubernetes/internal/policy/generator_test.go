@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy"
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/policy/policykeys"
 )
 
 // object is a JSON object: a schema, or a part of it.
@@ -28,7 +29,7 @@ func definition() object {
 					"sectionName": object{"type": "string", "minLength": 1, "maxLength": 253, "description": "The name of one listener of the Gateway. Without it, the Policy applies to all listeners."},
 				}},
 			},
-			"route": routeSchema(), "upstream": definitions().pick("Upstream", policy.UpstreamKeys()),
+			"route": routeSchema(), "upstream": definitions().pick("Upstream", policykeys.Upstream()),
 			"inheritAuth": object{"type": "boolean", "description": "Makes the Gateway's HTTPRoutes and GRPCRoutes keep the auth, satisfy and tenants of this Policy, unless their own Policy has auth."},
 		},
 		"x-kubernetes-validations": []any{object{
@@ -59,7 +60,7 @@ func definition() object {
 // Services and Secrets are object references.
 func routeSchema() object {
 	d := definitions()
-	route := d.pick("Route", policy.RouteKeys())
+	route := d.pick("Route", policykeys.Route())
 	reference := func(more object) object {
 		all := object{"name": object{"type": "string", "minLength": 1}, "namespace": object{"type": "string", "description": "default: that of the Policy; another one needs a ReferenceGrant"}}
 		maps.Copy(all, more)

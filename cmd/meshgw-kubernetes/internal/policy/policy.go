@@ -35,31 +35,14 @@ type Policy struct {
 // Spec is the part of a Policy that users write.
 type Spec struct {
 	TargetRefs []gateway.LocalPolicyTargetReferenceWithSectionName `json:"targetRefs"`
-	// Route has the settings for Gateways and routes. See RouteKeys.
+	// Route has the settings for Gateways and routes. See policykeys.Route.
 	Route *runtime.RawExtension `json:"route,omitempty"`
-	// Upstream has the settings for Services. See UpstreamKeys.
+	// Upstream has the settings for Services. See policykeys.Upstream.
 	Upstream *runtime.RawExtension `json:"upstream,omitempty"`
 
 	// InheritAuth makes the HTTPRoutes and GRPCRoutes of a Gateway keep this Policy's authentication, even if a nearer
 	// Policy applies to them. A nearer Policy that has auth still replaces it.
 	InheritAuth bool `json:"inheritAuth,omitempty"`
-}
-
-// RouteKeys returns the route keys that a Policy may set. None of them selects hosts, paths, listeners, endpoints, priority
-// or files. Headers, redirects, mirrors and CORS are left out because the Gateway API has filters for them.
-func RouteKeys() []string {
-	return []string{
-		"allow", "auth", "buffer_body", "cache", "compress", "deny", "encoded_slashes", "error_pages",
-		"limits", "max_body", "retries", "satisfy", "tenants", "timeouts", "upgrade",
-	}
-}
-
-// UpstreamKeys returns the upstream keys that a Policy may set. TLS is configured with a BackendTLSPolicy instead.
-func UpstreamKeys() []string {
-	return []string{
-		"balance", "circuit_breaker", "failover", "health_check",
-		"max_connections", "max_pending", "outlier", "retries", "timeouts",
-	}
 }
 
 // PolicyList is a list of Policies.
