@@ -71,3 +71,6 @@ type DamageNoter struct {
 
 // SetAside implements saved.Dir.
 func (d *DamageNoter) SetAside(string, error) { d.IsDamaged = true }
+
+// SetAsideUnrecovered implements saved.Dir.
+func (d *DamageNoter) SetAsideUnrecovered(string, error) { d.IsDamaged = true }
