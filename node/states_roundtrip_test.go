@@ -238,14 +238,14 @@ func writeRoutes(t *rapid.T, _ testNode, state saved.RowState) {
 	}
 }
 
+// writeUsage adds a record of a long quota. Monthly counts are only in the ledger.
 func writeUsage(t *rapid.T, node testNode, state saved.RowState) {
-	monthly := &quota.Limit{Name: "calls", Monthly: true}
+	limit := &quota.Limit{Name: "calls"}
 	as[*limits.State](t, state).AddRecords([]quota.Record{{
-		Key:         new(quota.Secret).KeyAt(monthly, []byte(anyKey.Draw(t, "tenant")), time.Now()),
-		Limit:       monthly.RecordID(),
+		Key:         new(quota.Secret).KeyAt(limit, []byte(anyKey.Draw(t, "tenant")), time.Now()),
+		Limit:       limit.RecordID(),
 		Home:        limits.NodeID(node.id),
 		Incarnation: 1,
-		Monthly:     true,
 		Charged:     int64(rapid.IntRange(1, 1000).Draw(t, "charged")),
 		At:          time.Now().Truncate(time.Second),
 	}})
