@@ -13,8 +13,9 @@ import (
 const ledgerHome = 1
 
 // MigrateMonthlyCounts moves the monthly counts that releases up to 0.9.0 have kept in limits.snapshot into the ledger.
-// It writes nothing if there are none, and can be repeated. quota/ledger/DESIGN.md explains the rules.
-func MigrateMonthlyCounts(dir saved.Dir) error {
+// It writes nothing if there are none, and can be repeated. node is the name of the directory's node, and is empty
+// while a backup is restored. quota/ledger/DESIGN.md explains the rules.
+func MigrateMonthlyCounts(dir saved.Dir, node string) error {
 	s := newState(time.Now)
 	noter := &books.DamageNoter{Dir: dir}
 	if err := s.file.Open(saved.Node{Dir: noter}); err != nil || noter.IsDamaged {
@@ -37,11 +38,13 @@ func MigrateMonthlyCounts(dir saved.Dir) error {
 	for i := range counts {
 		s.Drop(recordKey(&counts[i]))
 	}
+	// A restore founds a new mesh, so no peer can send the ledger that a backup lacks.
+	needsCopies := node == "" && !books.IsStored(dir)
 	counts = slices.DeleteFunc(counts, func(r quota.Record) bool {
-		return r.Home == ledgerHome || !r.At.After(resetTimes[r.Key])
+		return (r.Home == ledgerHome && !needsCopies) || !r.At.After(resetTimes[r.Key])
 	})
 	// The ledger is written first, so that a crash in between only repeats this step.
-	if err := books.OpenStored(dir, counts, resetIDs); err != nil {
+	if err := books.OpenStored(dir, node, counts, resetIDs); err != nil {
 		return err
 	}
 	return s.file.Save()

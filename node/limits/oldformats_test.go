@@ -136,7 +136,7 @@ func (d readOnly) Write(name string, _ []byte) error {
 // migrateAndStart migrates a directory, checks that a second run writes nothing, and starts the node.
 func migrateAndStart(t *testing.T, dir *datadir.Dir, l *quota.Limit) *alone {
 	t.Helper()
-	if err := errors.Join(MigrateMonthlyCounts(dir), MigrateMonthlyCounts(readOnly{dir, t})); err != nil {
+	if err := errors.Join(MigrateMonthlyCounts(dir, "a"), MigrateMonthlyCounts(readOnly{dir, t}, "a")); err != nil {
 		t.Fatal(err)
 	}
 	return startAlone(t, dir, 2, l)
@@ -204,6 +204,71 @@ func TestTheCountsThat090HasCopiedFromItsLedgerAreNotAddedAgain(t *testing.T) {
 			a.wantBill(t, l, 40, true)
 		})
 	}
+}
+
+// Release 0.8.0 saves such a backup after a downgrade.
+func TestABackupWithoutALedgerKeepsTheCountsThat090HasCopied(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := monthly(1000)
+		stopped, dir := stoppedAfter(t, l, 40)
+		storeRecords(t, dir, homeRecord(stopped, l, ledgerHome, 40))
+		dir.Remove("ledger.snapshot")
+		dir.Remove("ledger.journal.snapshot")
+		if err := MigrateMonthlyCounts(dir, ""); err != nil {
+			t.Fatal(err)
+		}
+		migrateAndStart(t, dir, l).wantBill(t, l, 40, true)
+	})
+}
+
+func TestABillStaysIncompleteAfterAnOlderMemberUntilTheOperatorAcceptsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := monthly(1000)
+		dir := openTestDir(t)
+		a := startAlone(t, dir, 1, l)
+		a.state.MeshSecret()
+		upgraded := books.Peer{Name: "older", ID: 3, IsAlive: true}
+		older := upgraded
+		older.IsOlder = true
+		for incarnation := range uint32(2) { // the member returns after the operator has accepted the first gap
+			a.setPeers(older)
+			time.Sleep(2 * time.Second)
+			if lost := a.state.books.LostNodes(a.Peers()); len(lost) > 0 {
+				t.Errorf("%v can be removed while it runs the older release", lost)
+			}
+			a.stop()
+			a = startAlone(t, dir, 2+incarnation, l)
+			a.setPeers(upgraded)
+			a.wantBill(t, l, 0, false)
+			if lost := a.state.books.LostNodes(a.Peers()); !slices.Equal(lost, []string{"older"}) {
+				t.Errorf("got the lost nodes %v, want the older member", lost)
+			}
+			a.state.books.EndNode("older", a.Peers())
+			a.wantBill(t, l, 0, true)
+		}
+	})
+}
+
+// The records of 0.8.0 include the requests that 0.9.0 has served beside it, and so do the batches of 0.9.0.
+func TestABillIsNotCompleteIfADirectoryOf080HasSkipped090InAMeshOf090(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := monthly(1000)
+		stopped, dir := stoppedAfter(t, l, 0)
+		dir.Remove("ledger.snapshot")
+		dir.Remove("ledger.journal.snapshot")
+		storeRecords(t, dir, homeRecord(stopped, l, 2, 100))
+		a := migrateAndStart(t, dir, l)
+		a.wantBill(t, l, 100, true)
+		if lost := a.state.books.LostNodes(nil); len(lost) > 0 {
+			t.Errorf("got the lost nodes %v, although 0.9.0 has never run", lost)
+		}
+		if err := a.state.books.Merge(awaitsOpening); err != nil {
+			t.Fatal(err)
+		}
+		a.wantBill(t, l, 100, false)
+		a.state.books.EndNode("a", nil)
+		a.wantBill(t, l, 100, true)
+	})
 }
 
 func TestTheMonthlyRecordsThat090GossipsAreIgnored(t *testing.T) {
@@ -296,7 +361,7 @@ func TestAMigrationThatHasOnlyWrittenTheLedgerCanBeRepeated(t *testing.T) {
 		a, dir := stoppedAfter(t, l, 7)
 		record := homeRecord(a, l, 2, 107)
 		storeRecords(t, dir, record)
-		if err := MigrateMonthlyCounts(dir); err != nil {
+		if err := MigrateMonthlyCounts(dir, "a"); err != nil {
 			t.Fatal(err)
 		}
 		storeRecords(t, dir, record)
@@ -328,7 +393,7 @@ var releasedMonth []byte
 
 func TestTheMonthlyCountsOfRelease070AreMigrated(t *testing.T) {
 	dir := openTestDir(t)
-	if err := errors.Join(dir.Write(stateFile, releasedMonth), MigrateMonthlyCounts(dir)); err != nil {
+	if err := errors.Join(dir.Write(stateFile, releasedMonth), MigrateMonthlyCounts(dir, "a")); err != nil {
 		t.Fatal(err)
 	}
 	endOfMonth := time.Date(2027, 1, 31, 23, 0, 0, 0, time.UTC)

@@ -48,7 +48,14 @@ var steps = []step{
 	{1, "0.3.0", "the source lines in findings.json", redactFindings},
 	{2, "0.4.0", "the membership", recordMembership},
 	{3, "0.8.0", "the failed requests in findings.json", addFactsToFindings},
-	{4, "0.9.0", "the monthly counts", func(env Env) error { return limits.MigrateMonthlyCounts(env.Dir) }},
+	{4, "0.9.0", "the monthly counts", moveMonthlyCounts},
+}
+
+func moveMonthlyCounts(env Env) error {
+	if env.Settings == nil {
+		return limits.MigrateMonthlyCounts(env.Dir, "")
+	}
+	return limits.MigrateMonthlyCounts(env.Dir, env.Settings.Node.Name)
 }
 
 // Dir is the data directory as the steps see it. A node passes a datadir.Deferring, so that it starts on a full disk.

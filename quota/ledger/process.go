@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/meshgw/meshgw/quota/billing"
 )
 
@@ -26,6 +28,15 @@ type Process struct {
 	Name        string
 	StartedAt   int64 // in milliseconds since 1970
 }
+
+// These values of Process.Node mark the processes that represent a node of 0.8.0 or older. No node has these IDs.
+const (
+	uncountedNode = 1 // see NoteUncounted
+	migratedNode  = 2 // see NoteMigrated
+)
+
+// IsUncounted reports whether the process represents a node of 0.8.0 or older.
+func (p Process) IsUncounted() bool { return p.Node == uncountedNode || p.Node == migratedNode }
 
 // process is what the ledger knows of a process. A heartbeat travels behind all batches that its process has sealed
 // before it. A replica with the heartbeat therefore has these batches too.
@@ -89,6 +100,31 @@ func (l *Ledger) End(id ProcessID) {
 	}
 }
 
+// NoteUncounted records that a node serves requests without writing batches. It adds a process that is always late, so
+// the gap outlasts the node until End is called. All replicas give that process the same ID.
+func (l *Ledger) NoteUncounted(now Now, name string) { l.expectOlder(now, uncountedNode, name) }
+
+// NoteMigrated records that a node has written an opening balance without having any batches. That balance is right
+// unless 0.9.0 has run beside the node, so the process is only expected if the ledger has ever awaited an opening.
+func (l *Ledger) NoteMigrated(now Now, name string) { l.expectOlder(now, migratedNode, name) }
+
+func (l *Ledger) expectOlder(now Now, node uint64, name string) {
+	id := ProcessID(xxhash.Sum64String(name)<<2 | node)
+	p := l.processes[id]
+	switch {
+	case p == nil:
+		p = &process{Process: Process{ID: id, Node: node, Name: name}, heardAt: never}
+		l.processes[id] = p
+	case p.hasEnded():
+		p.revision++
+	default:
+		return
+	}
+	p.beat++
+	p.beatAt = now.Wall.Unix()
+	l.changes++
+}
+
 // Processes returns all processes in any order, whether or not they have ended.
 func (l *Ledger) Processes() (all []Process) {
 	for _, p := range l.processes {
@@ -114,7 +150,7 @@ func (e Expected) MayAffect(month billing.Month) bool { return e.BeatAt.Before((
 // Expected returns the other processes that have not ended, by name.
 func (l *Ledger) Expected(now Now) (all []Expected) {
 	for id, p := range l.processes {
-		if id != l.self.ID && !p.hasEnded() {
+		if id != l.self.ID && !p.hasEnded() && (p.Node != migratedNode || l.era > 0) {
 			beatAt := time.Unix(p.beatAt, 0).UTC()
 			all = append(all, Expected{Process: p.Process, Age: now.Elapsed - p.heardAt, BeatAt: beatAt})
 		}

@@ -38,7 +38,7 @@ func TestAMemberThatIsTooOldGetsNoTrafficAndIsReported(t *testing.T) {
 		}{
 			{roster.OldestCapability, memberUse{http: "eu", session: "eu", tcp: "eu", isInDNS: true}},
 			{roster.OldestCapability - 1, memberUse{http: "us", session: "us", tcp: "us", isInBill: true, isInDiagnosis: true}},
-			{roster.CurrentCapability, memberUse{http: "eu", session: "eu", tcp: "eu", isInDNS: true}},
+			{roster.CurrentCapability, memberUse{http: "eu", session: "eu", tcp: "eu", isInDNS: true, isInBill: true}},
 		} {
 			m := tr.machines[distantWriter]
 			tr.stop(m)

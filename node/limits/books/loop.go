@@ -26,6 +26,7 @@ func (b *Books) Run(ctx context.Context, mesh Mesh) {
 		b.tick(seals%sealsPerFold == 0)
 		loop.Wake(unsaved)
 		if b.IsActive() {
+			b.noteOlder(mesh.Peers())
 			workers.Go(func() { b.exchangeWithAny(ctx, mesh) }) // exchangeTimeout bounds their number
 		}
 	})

@@ -2,6 +2,7 @@ package books
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/internal/state/saved"
@@ -10,11 +11,14 @@ import (
 	"github.com/meshgw/meshgw/quota/ledger"
 )
 
+// IsStored reports whether a data directory has a ledger.
+func IsStored(dir saved.Dir) bool { return dir.Exists(snapshotFile) }
+
 // OpenStored writes opening balances into the ledger of a data directory that no node is running on. records are the
 // monthly counts of a release up to 0.9.0, and resets has the ID of each key's last reset. Each key is raised to its
-// largest record. If a file of the ledger is damaged, OpenStored writes nothing, because it cannot
-// know which requests the ledger has.
-func OpenStored(dir saved.Dir, records []quota.Record, resets map[quota.Key]int64) error {
+// largest record. If a file of the ledger is damaged, OpenStored writes nothing, because it cannot know which requests
+// the ledger has. node is the name of the directory's node, and is empty for a backup.
+func OpenStored(dir saved.Dir, node string, records []quota.Record, resets map[quota.Key]int64) error {
 	b := New(func() time.Time { return time.Time{} }) // no month expires, so a wrong clock loses nothing
 	noter := &DamageNoter{Dir: dir}
 	file := saved.NewFile(saved.Content{Name: snapshotFile, Snapshot: b.snapshot, Restore: b.restore})
@@ -33,6 +37,10 @@ func OpenStored(dir saved.Dir, records []quota.Record, resets map[quota.Key]int6
 	b.ledger.Open(b.largest(records, resets))
 	if b.ledger.Changes() == changes {
 		return nil
+	}
+	if node != "" && len(records) > 0 && !IsStored(dir) {
+		last := slices.MaxFunc(records, func(a, b quota.Record) int { return a.At.Compare(b.At) })
+		b.ledger.NoteMigrated(ledger.Now{Wall: last.At}, node)
 	}
 	return file.Save() // the journal adds nothing to this snapshot
 }

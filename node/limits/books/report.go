@@ -68,6 +68,12 @@ func (b *Books) Gaps(month billing.Month, peers []Peer) (reasons []string) {
 			reasons,
 			"the counts lack the requests of these nodes, which run meshgw 0.8.0 or older: "+listNodes(names),
 		)
+	} else if names := b.uncounted(month); len(names) > 0 {
+		reasons = append(
+			reasons,
+			"the counts may be wrong, because these nodes have run meshgw 0.8.0 or older in this mesh: "+
+				listNodes(names)+". To accept that, run 'meshgw remove NAME'",
+		)
 	} else if b.ledger.AwaitsOpening() && slices.ContainsFunc(peers, func(p Peer) bool { return p.MayOpen }) {
 		reasons = append(reasons, "the nodes of meshgw 0.9.0 have not yet taken over the counts of meshgw 0.8.0")
 	}
@@ -88,7 +94,7 @@ func (b *Books) missing(month billing.Month, peers []Peer) (nodes []string) {
 			peers,
 			func(peer Peer) bool { return uint64(peer.ID) == p.Node && !peer.IsAlive },
 		)
-		if (p.IsLate() || hasFailed) && p.MayAffect(month) {
+		if (p.IsLate() || hasFailed) && p.MayAffect(month) && !p.IsUncounted() {
 			nodes = append(nodes, fmt.Sprintf("%s (since %s)", p.Name, p.BeatAt.Format(time.RFC3339)))
 		}
 	}
@@ -121,6 +127,25 @@ func olderNames(peers []Peer) (names []string) {
 	return names
 }
 
+// noteOlder records the live peers whose release has no ledger, because their requests stay missing after they have gone.
+func (b *Books) noteOlder(peers []Peer) {
+	for _, p := range peers {
+		if p.IsOlder && p.IsAlive {
+			b.change(func(now ledger.Now) { b.ledger.NoteUncounted(now, p.Name) })
+		}
+	}
+}
+
+// uncounted returns the nodes of 0.8.0 or older that may have affected a month. The caller holds mu.
+func (b *Books) uncounted(month billing.Month) (names []string) {
+	for _, p := range b.ledger.Expected(b.now()) {
+		if p.IsUncounted() && p.MayAffect(month) {
+			names = append(names, p.Name)
+		}
+	}
+	return names
+}
+
 // LostNodes returns the names of the nodes whose counts are late, and that are not among the live peers. A name can be
 // listed although another node now has it.
 func (b *Books) LostNodes(peers []Peer) (names []string) {
@@ -136,7 +161,8 @@ func (b *Books) LostNodes(peers []Peer) (names []string) {
 
 func isAlive(p ledger.Process, peers []Peer) bool {
 	return slices.ContainsFunc(peers, func(peer Peer) bool {
-		return peer.IsAlive && (uint64(peer.ID) == p.Node || (peer.ID == 0 && peer.Name == p.Name))
+		isKnownByName := peer.ID == 0 || (peer.IsOlder && p.IsUncounted())
+		return peer.IsAlive && (uint64(peer.ID) == p.Node || (isKnownByName && peer.Name == p.Name))
 	})
 }
 
