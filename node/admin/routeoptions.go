@@ -67,17 +67,32 @@ func writeParams() []admincalls.Param {
 
 func trialParams() []admincalls.Param {
 	return []admincalls.Param{
-		admincalls.Boolean("strict", "With `true`, a warning of any node also blocks the change. With `false`, the change is made "+
-			"even if a node could not serve it. By default, only errors block the change."),
+		admincalls.Boolean(
+			"strict",
+			"With `true`, a warning of any node also blocks the change. With `false`, the change is made "+
+				"even if a node could not serve it. By default, only errors block the change.",
+		),
 		admincalls.Boolean("now", "Gives all clients the change at once, even if the route table has a `trial` block."),
-		admincalls.Text("trial", "Starts a canary rollout. The value is the percentage of the clients that get the change, such "+
-			"as `5`, or a list of steps, such as `5,25`. The response then has the field `trial`, and "+
-			"`trial.preview` is the value for the preview header."),
-		admincalls.Duration("for", "The length of each step of the trial, such as `10m`. If it is omitted, the trial stays at its "+
-			"share until you grow, promote or stop it."),
-		admincalls.Text("by", "What identifies a client in the trial: `client_ip` (the default), `tenant`, `header:NAME` or `request`."),
-		admincalls.Text("expect", "An intended effect of the change, which must not cause a rollback: `failed` (more 5xx "+
-			"responses), `refused` (more 4xx responses) or `slow` (slower responses)."),
+		admincalls.Text(
+			"trial",
+			"Starts a canary rollout. The value is the percentage of the clients that get the change, such "+
+				"as `5`, or a list of steps, such as `5,25`. The response then has the field `trial`, and "+
+				"`trial.preview` is the value for the preview header.",
+		),
+		admincalls.Duration(
+			"for",
+			"The length of each step of the trial, such as `10m`. If it is omitted, the trial stays at its "+
+				"share until you grow, promote or stop it.",
+		),
+		admincalls.Text(
+			"by",
+			"What identifies a client in the trial: `client_ip` (the default), `tenant`, `header:NAME` or `request`.",
+		),
+		admincalls.Text(
+			"expect",
+			"An intended effect of the change, which must not cause a rollback: `failed` (more 5xx "+
+				"responses), `refused` (more 4xx responses) or `slow` (slower responses).",
+		),
 	}
 }
 

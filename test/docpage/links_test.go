@@ -140,8 +140,8 @@ func TestEveryGoFileThatAPageOrACommentNamesExists(t *testing.T) {
 	t.Parallel()
 	sources := projectFiles(t, ".go")
 	mention := regexp.MustCompile("[\\s(`]((?:[a-z0-9-]+/)*[a-z0-9][a-z0-9_]*\\.go)\\b")
-	// These are the files of examples and of other projects.
-	elsewhere := regexp.MustCompile(`greeting|^(client|messages|nats|net|ratelimits/limiter|wfe2/wfe)\.go$`)
+	// These are the files of examples and of other projects, and the name that several packages give to a file.
+	elsewhere := regexp.MustCompile(`greeting|^(client|messages|nats|net|oldformats|ratelimits/limiter|wfe2/wfe)\.go$`)
 	for _, path := range append(projectFiles(t, ".md"), sources...) {
 		text, err := os.ReadFile(path)
 		if err != nil {

@@ -18,6 +18,7 @@ func (s *schema) ledger(t *testing.T) {
 	now.Elapsed = time.Minute
 	l.Fold(now)
 	l.Seal(now, month, used(1))
+	must(t, l.Merge(now, []byte{6 << 3, 1})) // the era of a node of 0.9.0 that awaits its opening balance
 	l.Open(map[billing.Month][]ledger.Entry{month: used(70)})
 	change, err := l.ExtraChange(now, month, 3, 5000)
 	must(t, err)
