@@ -226,7 +226,7 @@ linters:
             - {pkg: github.com/valyala/fasthttp, desc: only gossip and the data plane use these libraries}
         node-parts-gossip:
           list-mode: lax
-          files: ["${config-path}/node/*/**", "!${config-path}/node/{enroll,members,routes/meshroutes,startup,status}/*.go", "!$test"]
+          files: ["${config-path}/node/*/**", "!${config-path}/node/{enroll,members,members/calls,routes/meshroutes,startup,status}/*.go", "!$test"]
           allow: [github.com/meshgw/meshgw/gossip/keyring]
           deny:
             - {pkg: github.com/meshgw/meshgw/gossip, desc: "among the parts of a node, only enroll, members, meshroutes, startup and status use the mesh"}
@@ -238,7 +238,7 @@ linters:
         enroll:
           list-mode: lax
           files: ["${config-path}/node/enroll/**", "!$test"]
-          allow: [github.com/meshgw/meshgw/dataplane/feature$, github.com/meshgw/meshgw/node/enroll, github.com/meshgw/meshgw/node/settings]
+          allow: [github.com/meshgw/meshgw/dataplane/feature$, github.com/meshgw/meshgw/node/enroll, github.com/meshgw/meshgw/node/migrate, github.com/meshgw/meshgw/node/settings]
           deny:
             - {pkg: github.com/meshgw/meshgw/node, desc: enroll reaches the rest of the node through enroll.Parts}
             - {pkg: github.com/meshgw/meshgw/dataplane, desc: enroll reaches the rest of the node through enroll.Parts}

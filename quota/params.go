@@ -88,8 +88,6 @@ const (
 	forgetUnreported = 60 * time.Second // a node deletes an idle key this late if the home never confirmed its use
 
 	introductionTime = 50 * time.Millisecond // a node that joins hears of the other nodes within about this time
-	// A node that joins knows all members within catchUpTime, and they know it.
-	catchUpTime = 30 * time.Second
 	// A node that joins has fetched the records of the other nodes within fetchTime, even in a large mesh.
 	fetchTime = 5 * time.Minute
 

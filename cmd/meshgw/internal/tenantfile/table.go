@@ -129,8 +129,8 @@ func cleanCell(cell string) string {
 var printedTable = regexp.MustCompile(`^([-+=\x60]*|\(\d+ rows?( affected)?\))$`)
 
 // hasOneCell reports whether all cells after the first are empty, or are parts of a rule.
-func (r row) hasOneCell() bool {
-	return !slices.ContainsFunc(r.cells[1:], func(cell string) bool { return strings.Trim(cell, "-") != "" })
+func (in row) hasOneCell() bool {
+	return !slices.ContainsFunc(in.cells[1:], func(cell string) bool { return strings.Trim(cell, "-") != "" })
 }
 
 // hasNoData reports whether a row is empty, is a comment, or repeats the header, as in joined files.
