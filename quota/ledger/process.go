@@ -31,8 +31,8 @@ type Process struct {
 
 // These values of Process.Node mark the processes that represent a node of 0.8.0 or older. No node has these IDs.
 const (
-	uncountedNode = 1 // see NoteUncounted
-	migratedNode  = 2 // see NoteMigrated
+	uncountedNode = math.MaxUint64     // see NoteUncounted
+	migratedNode  = math.MaxUint64 - 1 // see NoteMigrated
 )
 
 // IsUncounted reports whether the process represents a node of 0.8.0 or older.
@@ -109,7 +109,7 @@ func (l *Ledger) NoteUncounted(now Now, name string) { l.expectOlder(now, uncoun
 func (l *Ledger) NoteMigrated(now Now, name string) { l.expectOlder(now, migratedNode, name) }
 
 func (l *Ledger) expectOlder(now Now, node uint64, name string) {
-	id := ProcessID(xxhash.Sum64String(name)<<2 | node)
+	id := ProcessID(xxhash.Sum64String(name)<<2 | node&3)
 	p := l.processes[id]
 	switch {
 	case p == nil:
