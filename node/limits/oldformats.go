@@ -1,12 +1,15 @@
 package limits
 
 import (
+	"encoding/json"
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/quota/ledger"
 )
 
 // ledgerHome is the Home of the records into which 0.9.0 has copied its ledger, for a downgrade. No node has this ID.
@@ -44,8 +47,16 @@ func MigrateMonthlyCounts(dir saved.Dir, node string) error {
 		return (r.Home == ledgerHome && !needsCopies) || !r.At.After(resetTimes[r.Key])
 	})
 	// The ledger is written first, so that a crash in between only repeats this step.
-	if err := books.OpenStored(dir, node, counts, resetIDs); err != nil {
+	if err := books.OpenStored(dir, lastRun(dir, node), counts, resetIDs); err != nil {
 		return err
 	}
 	return s.file.Save()
+}
+
+// lastRun returns the process that has last used the directory. If the identity cannot be read, no ledger has that process.
+func lastRun(dir saved.Dir, node string) ledger.Process {
+	var id datadir.Identity
+	data, _ := dir.Read("identity.json") // the node reports both errors when it loads the file
+	_ = json.Unmarshal(data, &id)
+	return ledger.Process{Node: uint64(NodeID(id.ID)), Incarnation: id.Incarnation, Name: node}
 }

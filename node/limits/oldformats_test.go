@@ -66,6 +66,9 @@ func startAlone(t *testing.T, dir *datadir.Dir, incarnation uint32, l *quota.Lim
 	}
 	a := &alone{id: datadir.Identity{ID: "a", Node: "a", Incarnation: incarnation}, peers: make(chan []books.Peer, 1)}
 	a.peers <- nil
+	if err := dir.WriteJSON("identity.json", a.id); err != nil {
+		t.Fatal(err)
+	}
 	a.Limiter = newLimiter(a.id, a, state)
 	a.Configure([]*quota.Limit{l})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -268,6 +271,23 @@ func TestABillIsNotCompleteIfADirectoryOf080HasSkipped090InAMeshOf090(t *testing
 		a.wantBill(t, l, 100, false)
 		a.state.books.EndNode("a", nil)
 		a.wantBill(t, l, 100, true)
+	})
+}
+
+// The ledger of such a directory lacks the batches that its peers have sealed since the downgrade.
+func TestABillIsNotCompleteIfADowngradedDirectoryHasSkipped090(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := monthly(1000)
+		stopped, dir := stoppedAfter(t, l, 20, awaitsOpening)
+		stopped.id.Incarnation++
+		if err := dir.WriteJSON("identity.json", stopped.id); err != nil {
+			t.Fatal(err)
+		}
+		storeRecords(t, dir, homeRecord(stopped, l, 2, 55))
+		a := migrateAndStart(t, dir, l)
+		a.wantBill(t, l, 55, false)
+		a.state.books.EndNode("a", nil)
+		a.wantBill(t, l, 55, true)
 	})
 }
 

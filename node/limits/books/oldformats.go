@@ -17,8 +17,8 @@ func IsStored(dir saved.Dir) bool { return dir.Exists(snapshotFile) }
 // OpenStored writes opening balances into the ledger of a data directory that no node is running on. records are the
 // monthly counts of a release up to 0.9.0, and resets has the ID of each key's last reset. Each key is raised to its
 // largest record. If a file of the ledger is damaged, OpenStored writes nothing, because it cannot know which requests
-// the ledger has. node is the name of the directory's node, and is empty for a backup.
-func OpenStored(dir saved.Dir, node string, records []quota.Record, resets map[quota.Key]int64) error {
+// the ledger has. lastRun has the directory's node and its last incarnation, and is zero for a backup.
+func OpenStored(dir saved.Dir, lastRun ledger.Process, records []quota.Record, resets map[quota.Key]int64) error {
 	b := New(func() time.Time { return time.Time{} }) // no month expires, so a wrong clock loses nothing
 	noter := &DamageNoter{Dir: dir}
 	file := saved.NewFile(saved.Content{Name: snapshotFile, Snapshot: b.snapshot, Restore: b.restore})
@@ -38,9 +38,11 @@ func OpenStored(dir saved.Dir, node string, records []quota.Record, resets map[q
 	if b.ledger.Changes() == changes {
 		return nil
 	}
-	if node != "" && len(records) > 0 && !IsStored(dir) {
+	// If 0.8.0 has used the directory last, the ledger is missing, or has had no batches since a downgrade.
+	isLastRun := func(p ledger.Process) bool { return p.Node == lastRun.Node && p.Incarnation == lastRun.Incarnation }
+	if lastRun.Name != "" && len(records) > 0 && !slices.ContainsFunc(b.ledger.Processes(), isLastRun) {
 		last := slices.MaxFunc(records, func(a, b quota.Record) int { return a.At.Compare(b.At) })
-		b.ledger.NoteMigrated(ledger.Now{Wall: last.At}, node)
+		b.ledger.NoteMigrated(ledger.Now{Wall: last.At}, lastRun.Name)
 	}
 	return file.Save() // the journal adds nothing to this snapshot
 }
