@@ -88,6 +88,12 @@ func removeNodes(cmd *cobra.Command, client *api.Client, names []string) error {
 		}
 		member, err := client.RemoveNode(cmd.Context(), name)
 		switch {
+		case err == nil && member.Status == api.MemberAlive:
+			printf(
+				cmd.OutOrStdout(),
+				"%s is running and stays a member; usage reports no longer warn about its earlier counts\n",
+				member.Name,
+			)
 		case err == nil:
 			printf(cmd.OutOrStdout(), "%s was removed from the mesh\n", member.Name)
 		case concernsOneMember(err):

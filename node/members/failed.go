@@ -103,13 +103,14 @@ func (f Failed) Own() []api.Member {
 }
 
 // Remove removes a member that has failed or left, and returns the member as it was last known. It takes a few
-// seconds at most. Errors are *api.Problem.
+// seconds at most. If the returned member is alive, Remove has only accepted a gap in the ledger. Errors are
+// *api.Problem.
 func (f Failed) Remove(name string) (api.Member, error) {
 	member, ok := f.findMember(name)
 	// Only the ledger remembers the node if gossip has forgotten it, or if another node has taken its name.
 	if (!ok || member.Status == api.MemberAlive) && slices.Contains(f.LostNodes(), name) {
 		f.EndNode(name)
-		return api.Member{Name: name, Status: api.MemberFailed}, nil
+		return member, nil
 	}
 	if !ok {
 		return api.Member{}, api.NewProblem(

@@ -54,6 +54,14 @@ func TestAMemberThatIsTooOldGetsNoTrafficAndIsReported(t *testing.T) {
 				}
 			}
 		}
+		upgraded := tr.machines[distantWriter]
+		member, err := tr.machines[distantClient].process.client.RemoveNode(tr.t.Context(), upgraded.name)
+		if err != nil || member.Status != api.MemberAlive {
+			tr.log.fail("accepting the gap has returned %+v and %v, want a live member", member, err)
+		}
+		if useOfMember(tr, upgraded, session).isInBill {
+			tr.log.fail("the usage report still names the member")
+		}
 	})
 }
 
