@@ -13,11 +13,12 @@ import (
 	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/keystore"
 	"github.com/meshgw/meshgw/node/listeners"
+	"github.com/meshgw/meshgw/node/migrate"
 	"github.com/meshgw/meshgw/node/settings"
 )
 
-// CheckFiles returns every mistake in the certificates, keys and tokens that cfg names, with which a node
-// would not start. It changes nothing and opens no port.
+// CheckFiles returns every mistake in the certificates, keys, tokens and data directory that cfg names, with which a
+// node would not start. It changes nothing and opens no port.
 func CheckFiles(cfg settings.Config) error {
 	var errs []error
 	add := func(what string, err error) {
@@ -52,6 +53,8 @@ func CheckFiles(cfg settings.Config) error {
 	}
 	if info, err := os.Stat(cfg.DataDir); err == nil && !info.IsDir() {
 		add("data directory", fmt.Errorf("%s is not a directory", cfg.DataDir))
+	} else if err := migrate.Check(cfg.DataDir); !errors.Is(err, os.ErrPermission) { // the node may run as another user
+		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
 }
