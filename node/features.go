@@ -51,6 +51,7 @@ func httpsRedirect(n *Node) httpsredirect.Config {
 	listen := &n.self.Config.Listen
 	return httpsredirect.Config{
 		On:             listen.RedirectToHTTPS,
+		ForLogins:      listen.Secure(),
 		Port:           listen.RedirectPort,
 		ListenerPort:   n.ports.HTTPSPort,
 		HasCertificate: n.ports.HasCertificate,

@@ -2,12 +2,14 @@ package routetable
 
 import (
 	"bytes"
+	"encoding/json"
 	"iter"
 	"net/netip"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
+	"unique"
 
 	"github.com/meshgw/meshgw/routetable/canonical"
 	"github.com/meshgw/meshgw/routetable/match"
@@ -217,7 +219,7 @@ func (t *Table) matchesDecoded(r Request, rule *CompiledRoute) bool {
 		if r.Path, err = canonical.AppendPath(nil, decoded); err != nil {
 			return false
 		}
-		if hit, ok := t.Match(&r); !ok || hit.Rule != rule {
+		if hit, ok := t.Match(&r); !ok || hit.Rule != rule || t.CaseHidesGuard(&r, rule) {
 			return false
 		}
 	}
@@ -230,43 +232,59 @@ var slashInParameter = regexp.MustCompile(`;[^/]*%(?:2F|5C)`)
 // ProtectedPath returns the path that a lenient server would serve for a request that has matched rule, if the request
 // would thereby get past a guard, a limit or an exclusion of that path. Otherwise it returns nil. Servlet containers
 // ignore everything from a semicolon to the end of its segment, so they serve /admin;x/users as /admin/users. FastAPI
-// serves /admin%0A as /admin. A rule that asks for a semicolon itself is exempt.
+// serves /admin%0A as /admin. A rule that asks for a semicolon itself is exempt. The server may also ignore case; see
+// CaseHidesGuard.
 //
 // If canHandOver is true, the paths differ only by parameters, and the route of the returned path can serve the request
 // without skipping a guard of rule. All other requests with such a path must be rejected.
 func (t *Table) ProtectedPath(r *Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
-	path, canHandOver = t.protectedPathOnListener(r, rule)
+	if len(rule.Targets) == 0 {
+		return nil, false
+	}
+	bare := r.lenientReading()
+	path, canHandOver = t.protectedPlainPath(r, bare, rule)
+	if canHandOver {
+		rule = t.RouteBehindRedirect(&bare)
+	} else if path != nil {
+		return path, false
+	}
+	if t.CaseHidesGuard(r, rule) ||
+		(t.CaseHidesGuard(&bare, rule) && !slices.ContainsFunc(rule.Spec.Match, namesSemicolon)) {
+		return bare.Path, false
+	}
+	return path, canHandOver
+}
+
+// protectedPlainPath is ProtectedPath for a server that respects case. bare is the lenient reading of r.
+func (t *Table) protectedPlainPath(r *Request, bare Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
+	path, canHandOver = t.protectedPathOnListener(r, bare, rule)
 	if path != nil || r.Listener != "http" || !rule.servesHTTPS() {
 		return path, canHandOver
 	}
-	if !r.HTTPS && t.forwardsLenientReading(r, rule) {
+	if !r.HTTPS && t.forwardsLenientReading(&bare, rule) {
 		return nil, false
 	}
 	// The rule also serves the listener https, so the guards there count even if a route for http hides them. Handing the
 	// request over would lead to that route.
 	secure := *r
 	secure.Listener = "https"
-	path, _ = t.protectedPathOnListener(&secure, rule)
+	bare.Listener = "https"
+	path, _ = t.protectedPathOnListener(&secure, bare, rule)
 	return path, false
 }
 
-// forwardsLenientReading reports whether the lenient reading of r would reach the upstream of rule anyway.
-func (t *Table) forwardsLenientReading(r *Request, rule *CompiledRoute) bool {
-	bare := r.lenientReading()
-	hit, ok := t.Match(&bare)
+// forwardsLenientReading reports whether the lenient reading of a request would reach the upstream of rule anyway.
+func (t *Table) forwardsLenientReading(bare *Request, rule *CompiledRoute) bool {
+	hit, ok := t.Match(bare)
 	if !ok {
 		return false
 	}
 	return hit.Rule == rule || (hit.Rule.sharesUpstream(rule) && !hit.Rule.RewritesPath())
 }
 
-// protectedPathOnListener is ProtectedPath for the routes that can serve a request on the listener of r.
-func (t *Table) protectedPathOnListener(r *Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
-	if len(rule.Targets) == 0 {
-		return nil, false
-	}
+// protectedPathOnListener is protectedPlainPath for the routes that can serve a request on the listener of r.
+func (t *Table) protectedPathOnListener(r *Request, bare Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
 	hasBreak := bytes.HasSuffix(r.Path, []byte("%0A"))
-	bare := r.lenientReading()
 	other := t.RouteBehindRedirect(&bare)
 	ok := other != nil
 	if other == rule || slices.ContainsFunc(rule.Spec.Match, namesSemicolon) {
@@ -374,6 +392,30 @@ func (r *Route) isProtected() bool {
 	hasDeny := r.Deny != nil && len(r.Deny.CIDRs) > 0
 	needsIdentity := len(r.Auth)+len(r.Tenants)+len(r.Plans) > 0
 	return r.refusesAll() || hasAllow || hasDeny || needsIdentity
+}
+
+// AsksForLogin reports whether r may ask a person for a password, or send them to a login provider.
+func (r *Route) AsksForLogin() bool {
+	return slices.ContainsFunc(r.Auth, func(a Auth) bool { return a.Basic != nil || a.Login != nil })
+}
+
+// identifyGuards returns the value for r.guards.
+func (r *CompiledRoute) identifyGuards() unique.Handle[string] {
+	if !r.Spec.isProtected() {
+		return unique.Handle[string]{}
+	}
+	all := []any{r.program, r.Spec.refusesAll(), r.Spec.Auth, r.Spec.Satisfy, r.Tenants, r.Plans, r.Allow, r.Deny}
+	text, _ := json.Marshal(all) // all these types can be encoded
+	return unique.Make(string(text))
+}
+
+// hasGuards is a faster form of r.Spec.isProtected.
+func (r *CompiledRoute) hasGuards() bool { return r.guards != unique.Handle[string]{} }
+
+// lacksGuard reports whether winner lacks a guard of the protected route. With guards in defaults, nearly all routes
+// have equal guards, which settles the comparison.
+func lacksGuard(winner, protected *CompiledRoute) bool {
+	return !winner.hasGuards() || (winner.guards != protected.guards && winner.missingGuard(protected) != noGuard)
 }
 
 // refusesAll reports whether r answers every request with an error.

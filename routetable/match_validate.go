@@ -1,7 +1,6 @@
 package routetable
 
 import (
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -14,30 +13,20 @@ import (
 )
 
 // Bypassed warns if requests for a protected path can reach a route that lacks a guard of the protected route: by a
-// regular expression, because the protected route has no hosts, through another host, or with a slash at the end of the
-// path. A guard is authentication, a list of tenants, plans or addresses, or the refusal of all requests.
+// regular expression, because the protected route has no hosts, through another host or listener, or with a slash at the
+// end of the path. A guard is authentication, a list of tenants, plans or addresses, or the refusal of all requests.
 //
 // The warnings are about the routes of part for which isChanged returns true.
 func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) Problems {
 	a := &guardAudit{
 		table:     t,
-		changed:   map[*CompiledRoute]int{},
-		guardIDs:  map[string]int{},
+		changed:   t.changedRoutes(part, isChanged),
 		bypassing: map[*match.Match[CompiledRoute]]bool{},
-	}
-	for i := range part.Routes {
-		if !isChanged(part.Routes[i].ID()) {
-			continue
-		}
-		if r := t.CompiledRoute(part.Routes[i].Name); r != nil {
-			a.changed[r] = i
-		}
 	}
 	if len(a.changed) == 0 {
 		return nil
 	}
-	a.Audit = match.Audit[CompiledRoute]{Index: &t.index, LacksGuard: a.lacksGuard}
-	a.guardIDOf = make([]int, t.ruleIndexLimit)
+	a.Audit = match.Audit[CompiledRoute]{Index: &t.index, LacksGuard: lacksGuard}
 	a.checkOverrides()
 	a.checkDetours()
 	a.checkPercentClasses()
@@ -52,10 +41,6 @@ type guardAudit struct {
 	warnings Problems
 
 	bypassing map[*match.Match[CompiledRoute]]bool // the open matches that a warning has named
-
-	// Routes with equal guards get the same ID. With guards in defaults, that settles nearly all comparisons.
-	guardIDs  map[string]int
-	guardIDOf []int // by Rule.Index; zero until the ID is needed
 }
 
 // checkOverrides warns of routes that win requests which a protected route matches too.
@@ -151,29 +136,8 @@ func describeRequests(b match.Bypass[CompiledRoute]) (text string) {
 
 // warn adds a warning about a match of a changed route.
 func (a *guardAudit) warn(name warning, m *match.Match[CompiledRoute], format string, args ...any) {
-	path := check.Element("routes", a.changed[m.Of])
-	if len(m.Of.Spec.Match) > 0 {
-		path += "." + check.Element("match", m.Order)
-	}
+	path := check.Element("routes", a.changed[m.Of]) + matchField(m)
 	a.warnings = a.warnings.withWarning(name, m.Of.Spec, path, format, args...)
-}
-
-// lacksGuard reports whether winner lacks a guard of the protected route.
-func (a *guardAudit) lacksGuard(winner, protected *CompiledRoute) bool {
-	return !winner.Spec.isProtected() ||
-		(a.guardID(winner) != a.guardID(protected) && winner.missingGuard(protected) != noGuard)
-}
-
-func (a *guardAudit) guardID(r *CompiledRoute) int {
-	if a.guardIDOf[r.Index] == 0 {
-		all := []any{r.program, r.Spec.refusesAll(), r.Spec.Auth, r.Spec.Satisfy, r.Tenants, r.Plans, r.Allow, r.Deny}
-		guards, _ := json.Marshal(all) // all these types can be encoded
-		if a.guardIDs[string(guards)] == 0 {
-			a.guardIDs[string(guards)] = len(a.guardIDs) + 1
-		}
-		a.guardIDOf[r.Index] = a.guardIDs[string(guards)]
-	}
-	return a.guardIDOf[r.Index]
 }
 
 func (r *CompiledRoute) ignores(name warning) bool {
@@ -195,8 +159,8 @@ func (r *CompiledRoute) isFallback() bool {
 	return len(r.Spec.Match) == 0 && slices.Equal(r.conditions.Hosts, []string{"*"})
 }
 
-// A detour is a request that a protected route does not match, but that leads to the same content: it has another host,
-// or a slash more or less at the end of its path. The checks below try such requests on the table.
+// A detour is a request that a protected route does not match, but that leads to the same content: it has another host
+// or listener, or a slash more or less at the end of its path. The checks below try such requests on the table.
 
 // maxTried bounds how many hosts and how many other routes are tried for one match, so that the cost of the checks is
 // proportional to the size of the table.
@@ -222,6 +186,7 @@ func (a *guardAudit) checkDetours() {
 		for i := range r.conditions.Matches {
 			a.checkSlash(&r.conditions.Matches[i])
 			a.checkOtherHosts(&r.conditions.Matches[i])
+			a.checkOtherListeners(&r.conditions.Matches[i])
 		}
 	}
 }
@@ -323,6 +288,59 @@ func (a *guardAudit) checkOtherHosts(protected *match.Match[CompiledRoute]) {
 	}
 }
 
+// checkOtherListeners warns if a route that shares a listener with a protected match serves the same content without its
+// guards on a listener that the protected route does not list. A route only for that other listener is deliberate, and
+// so is a refusal for some listeners.
+func (a *guardAudit) checkOtherListeners(protected *match.Match[CompiledRoute]) {
+	listed := protected.Of.Spec.Listeners
+	if len(listed) == 0 || protected.Of.Spec.refusesAll() {
+		return
+	}
+	for _, r := range requestsFor(protected, a.Example(protected)) {
+		for _, open := range a.othersMatching(protected.Of, r) {
+			if !a.exposes(warnBypassed, open.Of, protected.Of, protected.Of) {
+				continue
+			}
+			listener := a.otherListenerOf(open, r, listed)
+			if listener == "" {
+				continue
+			}
+			const advice = "give both routes the same listeners"
+			if _, isChanged := a.changed[protected.Of]; isChanged {
+				a.warn(warnBypassed, protected, "%s serves %s on the listener %s: %s",
+					describeWinner(open.Of, protected.Of), r.Path, listener, advice)
+			} else {
+				a.warn(warnBypassed, open, "serves %s on the listener %s, past %s: %s",
+					r.Path, listener, describeProtected(open.Of, protected.Of), advice)
+			}
+			return
+		}
+	}
+}
+
+// otherListenerOf returns a listener that is not listed and on which a match wins r, or the empty string.
+func (a *guardAudit) otherListenerOf(m *match.Match[CompiledRoute], r match.Request, listed []string) string {
+	served := m.Of.Spec.Listeners
+	if len(served) == 0 {
+		served = []string{"http", "https"}
+		for _, l := range a.table.listeners {
+			if len(served) == maxTried {
+				break
+			}
+			if !a.table.tcpListeners[l.Name] && a.table.Refusal(l.Name, string(r.Host), r.Host) == 0 {
+				served = append(served, l.Name)
+			}
+		}
+	}
+	for _, listener := range firstFew(served) {
+		r.Listener = listener
+		if !slices.Contains(listed, listener) && a.winnerOf(r) == m {
+			return listener
+		}
+	}
+	return ""
+}
+
 // detoursByHost returns the matches that get r if it names a host that the protected route does not list. It tries the
 // other hosts of the routes that also match r, and the host with or without www.
 func (a *guardAudit) detoursByHost(
@@ -364,7 +382,7 @@ func (a *guardAudit) exposes(name warning, winner, protected, source *CompiledRo
 		return false
 	}
 	return winner.servesContent() &&
-		a.lacksGuard(winner, protected) &&
+		lacksGuard(winner, protected) &&
 		(source == nil || winner.servesSameAs(source))
 }
 

@@ -174,7 +174,8 @@ type Route struct {
 	// Default: `reject`.
 	LeadingSlashes string `json:"leading_slashes,omitempty"`
 
-	// Serves the route over plain HTTP even if the node setting `--https-redirect` redirects its host to HTTPS.
+	// Serves the route over plain HTTP even if it would be redirected to HTTPS, because it has `basic` or `login`, or
+	// because of the node setting `--https-redirect`.
 	AllowHTTP bool `json:"allow_http,omitempty"`
 
 	// Changes the attributes of the cookies that responses set. The gateway's cookies for logins and sticky sessions stay

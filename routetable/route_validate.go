@@ -22,6 +22,7 @@ func (v *validator) route(r *Route) {
 			v.match(check.Element("match", i), &r.Match[i], r.isProtected())
 		}
 	}
+	v.anyAudience(r)
 	for field, name := range v.Each("listeners", r.Listeners) {
 		if !IsName(name) {
 			v.errorf(field, "expected the name of a listener, got %q", name)

@@ -35,11 +35,18 @@ type Table struct {
 	queryKeys      map[string]bool // the query parameters from which rules read API keys
 	index          match.Index[CompiledRoute]
 
+	foldedIndex match.Index[CompiledRoute] // finds the route of a path in lower case, ignoring the case of the routes
+	caseChecks  []caseCheck                // by CompiledRoute.Index
+	hasLogins   bool
+
 	hasHTTPSOnlyRules bool // without such rules, a request behind a proxy that ends TLS is matched only once
 }
 
 // CompiledRoutes returns all rules, sorted by name.
 func (t *Table) CompiledRoutes() []*CompiledRoute { return t.rules }
+
+// HasLogins reports whether Route.AsksForLogin holds for any route.
+func (t *Table) HasLogins() bool { return t.hasLogins }
 
 // RouteIndexLimit returns a number above every Rule.Index, to make a slice that is indexed by it.
 func (t *Table) RouteIndexLimit() int { return t.ruleIndexLimit }

@@ -83,6 +83,11 @@ func (t *Table) Recompile(o Objects, stamp crdt.Stamp, digest string) *Table {
 	changed := c.compileRoutes(&o)
 	o.step()
 	c.index = t.index.Update(conditionsOf(c.rules), conditionsOf(changed), older)
+	c.compileCaseChecks(changed)
+	c.hasLogins = slices.ContainsFunc(
+		c.rules,
+		func(r *CompiledRoute) bool { return r.hasGuards() && r.Spec.AsksForLogin() },
+	)
 	c.tcp = indexTCP(c.rules, o.Listeners)
 	c.queryKeys = queryKeysOf(c.rules)
 	c.hasHTTPSOnlyRules = slices.ContainsFunc(c.rules, (*CompiledRoute).isHTTPSOnly)
@@ -112,6 +117,8 @@ func (c *compiler) compileRoutes(o *Objects) (changed []*CompiledRoute) {
 		c.markTCP(r)
 		r.Index = -1
 		r.program = o.programOf(route)
+		r.guards = r.identifyGuards()
+		r.folded = r.conditions.Folded()
 		if o.Stamps != nil {
 			r.Stamp = o.Stamps[i]
 		}

@@ -33,7 +33,7 @@ func ValidatePart(part *Spec, all Objects) Problems { return newValidator().all(
 
 // ValidateFirst does the same as Validate, but stops collecting after limit+1 errors and
 // limit+1 warnings. Use it to show problems to a user. It also warns of routes that can never respond,
-// and of protected routes whose guards a request can bypass.
+// and returns the errors of Table.OpenGuards.
 func ValidateFirst(spec *Spec, limit int) Problems {
 	v := newValidator()
 	v.maxReported = limit
@@ -42,7 +42,8 @@ func ValidateFirst(spec *Spec, limit int) Problems {
 		return all
 	}
 	table := new(Table).Recompile(spec.sorted(nil), crdt.Stamp{}, "")
-	return slices.Concat(all, table.Unused(spec), table.Bypassed(spec, func(ID) bool { return true }))
+	errs := table.OpenGuards(spec, everyObject, all)
+	return append(append(all, table.Unused(spec)...).withoutRepeated(errs), errs...)
 }
 
 func (v *validator) all(part *Spec, all Objects) Problems {
@@ -120,6 +121,7 @@ type validator struct {
 	object   string   // such as route/orders
 	ignored  []string // the names of the warnings that the object silences
 
+	isProtected  bool // the current object is a route with a guard
 	hasSubdomain bool // the current route can use ${request.subdomain}
 
 	maxReported int    // maximum number of problems per severity; 0 = all
@@ -159,6 +161,8 @@ func (v *validator) enter(path string, o Object) {
 	v.path = path
 	v.object = o.ID().String()
 	v.ignored = ignoredBy(o)
+	route, isRoute := o.(*Route)
+	v.isProtected = isRoute && route.isProtected()
 }
 
 func (v *validator) errorf(field, format string, args ...any) {
@@ -177,9 +181,15 @@ func (v *validator) warnf(name warning, field, format string, args ...any) {
 	if slices.Contains(v.ignored, string(name)) {
 		return
 	}
-	if v.report(Warning, field, format, args) {
-		v.problems[len(v.problems)-1].Name = string(name)
+	opensGuard := v.opensGuard(name, field)
+	if opensGuard {
+		v.add(Warning, field, format, args) // it may become an error, so other warnings must not crowd it out
+	} else if !v.report(Warning, field, format, args) {
+		return
 	}
+	p := &v.problems[len(v.problems)-1]
+	p.Name = string(name)
+	p.opensGuard = opensGuard
 }
 
 // report adds a problem. It returns false if the limit for this severity is reached.
@@ -188,6 +198,11 @@ func (v *validator) report(s Severity, field, format string, args []any) bool {
 		return false
 	}
 	v.reported[s]++
+	v.add(s, field, format, args)
+	return true
+}
+
+func (v *validator) add(s Severity, field, format string, args []any) {
 	path := v.path
 	if path != "" && field != "" {
 		path += "."
@@ -198,7 +213,6 @@ func (v *validator) report(s Severity, field, format string, args []any) bool {
 		Object:   v.object,
 		Message:  printable.Message(format, args...),
 	})
-	return true
 }
 
 func (v *validator) objectName(name string) {
@@ -304,6 +318,7 @@ type Problem struct {
 
 	skipped     int  // characters that were cut off the start of Source
 	crossObject bool // see CrossObject
+	opensGuard  bool // Table.OpenGuards turns this warning into an error
 }
 
 // Quote sets the source line to show. skipped is the number of characters that are cut off

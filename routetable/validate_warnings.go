@@ -17,6 +17,7 @@ import (
 type warning string
 
 const (
+	warnAnyAudience      warning = "any-audience"
 	warnBypassed         warning = "bypassed"
 	warnCacheableErrors  warning = "cacheable-errors"
 	warnCORSAnyOrigin    warning = "cors-any-origin"
@@ -46,6 +47,7 @@ const (
 
 func allWarnings() []warning {
 	return []warning{
+		warnAnyAudience,
 		warnBypassed,
 		warnCacheableErrors,
 		warnCORSAnyOrigin,
@@ -194,7 +196,7 @@ func (v *validator) sharedAuthorization(r *Route) {
 // requests or their upstreams have no endpoints, and of those that get all requests of another route.
 // It also warns of the upstreams of part whose sticky cookie has no effect, because another upstream overwrites it.
 func (t *Table) Unused(part *Spec) (warnings Problems) {
-	return t.UnusedAmong(part, func(ID) bool { return true })
+	return t.UnusedAmong(part, everyObject)
 }
 
 // UnusedAmong is like Unused, but examines a route of part only if isChanged selects it.
@@ -220,7 +222,7 @@ func (t *Table) UnusedAmong(part *Spec, isChanged func(ID) bool) (warnings Probl
 		}
 		if r.TCP {
 			if rival := t.rivalOf(r); rival != nil {
-				warn(warnShadowed, r, "", "never gets a connection: route %q gets them all", rival.Name)
+				warn(warnShadowed, r, "", "%s", rivalText(rival))
 			}
 		}
 		for j := range r.conditions.Matches {
@@ -258,6 +260,10 @@ func (t *Table) UnusedAmong(part *Spec, isChanged func(ID) bool) (warnings Probl
 		}
 	}
 	return append(warnings, t.sharedCookies(part)...)
+}
+
+func rivalText(rival *CompiledRoute) string {
+	return fmt.Sprintf("never gets a connection: route %q gets them all", rival.Name)
 }
 
 // coveredText says that a match of r gets no requests, from some or all hosts; "" if it gets some from each.

@@ -20,7 +20,8 @@ func validateCommand() *cobra.Command {
 column. It exits with 1 if the files are not valid. FILE may be - for standard input.
 
 With --strict, a warning also makes it exit with 1. Each warning ends with its name in
-brackets. To accept a warning, list its name in ignore_warnings of the route, upstream or limit.`,
+brackets. To accept a warning, list its name in ignore_warnings of the route, upstream or limit.
+A warning that a guard does not hold is an error, unless it is accepted in that way.`,
 		Example: "  meshgw routes validate routes.yaml\n  meshgw routes validate --strict upstreams.yaml routes/*.yaml",
 		Args:    cobra.MinimumNArgs(1),
 	}

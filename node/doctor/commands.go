@@ -17,6 +17,7 @@ const (
 	showTable     = "meshgw routes get"
 	showTrial     = "meshgw routes trial show"
 	fixListeners  = "meshgw routes get # save it, correct the listeners of the route, then: meshgw routes apply FILE"
+	fixGuard      = "meshgw routes get # save it, correct the route, then: meshgw routes apply FILE"
 	fixRegion     = "meshgw routes get # save it, correct the region, then: meshgw routes apply FILE; or start a node with that --region"
 	fixSecret     = "meshgw secret list # then write the right content: meshgw secret put NAME FILE"
 	showLimits    = "meshgw limits show"

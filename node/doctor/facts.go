@@ -29,6 +29,8 @@ type Facts struct {
 
 	Maintenance []string `json:"maintenance,omitempty"` // the hosts in maintenance mode
 
+	OpenGuards []OpenGuard `json:"open_guards,omitempty"`
+
 	// TenantClashes describes how tenants of the route table conflict with stored tenants.
 	TenantClashes []string `json:"tenant_clashes,omitempty"`
 	// UnservedTenants describes the routes that must respond with 503 to tenants that they admit.

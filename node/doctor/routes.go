@@ -14,7 +14,10 @@ const driftDelay = 10 * time.Second
 
 // routes checks that all nodes serve the whole newest table.
 func (r Survey) routes(shares []*routeShares) api.Check {
-	c := api.Check{Name: api.CheckRoutes, Notes: slices.Concat(r.maintenance(), r.trial(), r.sources())}
+	c := api.Check{
+		Name:  api.CheckRoutes,
+		Notes: slices.Concat(r.maintenance(), r.trial(), r.sources(), r.openGuards(true)),
+	}
 	version, digest, holders := r.newest()
 	c.Summary = fmt.Sprintf("%s on version %d %s", plural(holders, "node"), version, short(digest))
 	if holders < len(r.Answers) {
@@ -37,6 +40,7 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 	c.Findings = slices.Concat(
 		c.Findings,
 		harmful,
+		r.openGuards(false),
 		r.emptyRegions(),
 		r.partialMaintenance(),
 		r.tenantClashes(),

@@ -165,7 +165,9 @@ func (l *FromSettings) openForClient(
 }
 
 // HasCertificate reports whether the listener https, which must be open, has a certificate for a host.
-func (l *FromSettings) HasCertificate(host string) bool { return l.https.Certificate(host) != nil }
+func (l *FromSettings) HasCertificate(host string) bool {
+	return l.https != nil && l.https.Certificate(host) != nil
+}
 
 // HTTPSPort returns the port of the listener https, which must be open.
 func (l *FromSettings) HTTPSPort() int {

@@ -282,11 +282,25 @@ func (r *Routes) prepareFile(file *routefile.File, e replica.Edit, dryRun bool) 
 		return nil, file.Locate(taken)
 	}
 	e.Spec = file.Spec
-	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) { return r.store.Prepare(e) }, dryRun)
+	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) { return r.prepareGuarded(e) }, dryRun)
 	if mistakes, ok := errors.AsType[routetable.Problems](err); ok {
 		return nil, file.Locate(mistakes)
 	}
 	return p, err
+}
+
+// prepareGuarded prepares an edit, and refuses it if a changed route leaves a guard open. A controller only gets
+// warnings, because it cannot correct the route.
+func (r *Routes) prepareGuarded(e replica.Edit) (*replica.PreparedEdit, error) {
+	p, err := r.store.Prepare(e)
+	if _, isController := replica.ProgramOf(e.Source); err != nil || isController || p.NoChange() {
+		return p, err
+	}
+	sched.Yield()
+	if err := p.ProposedTable().OpenGuards(e.Spec, changedBy(p), p.Warnings()).Err(); err != nil {
+		return nil, err
+	}
+	return p, nil
 }
 
 // storedRoutes returns shallow copies of the table's routes. The caller must not modify them.
@@ -324,7 +338,10 @@ func (r *Routes) warningsAbout(
 		sched.Yield()
 		all = append(all, next.UnusedAmong(file.Spec, isWanted)...)
 		sched.Yield()
-		all = append(all, next.Bypassed(file.Spec, isWanted)...)
+		_, isController := replica.ProgramOf(p.Author())
+		isChanged := changedBy(p)
+		isUnchecked := func(id routetable.ID) bool { return isWanted(id) && (isController || !isChanged(id)) }
+		all = append(all, next.Bypassed(file.Spec, isUnchecked)...) // prepareGuarded has checked the other routes
 		sched.Yield()
 		all = append(all, r.adminEndpoints(file.Spec, next)...)
 	}

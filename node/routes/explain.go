@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -67,7 +68,7 @@ func (r *Routes) explainMatch(table *routetable.Table, q api.ExplainRequest) (ap
 		e.Why = "no route matches"
 	}
 	if redirects := r.hooks.RedirectsToHTTPS; redirects != nil && redirects(table, request) {
-		e.Why += "; the request is redirected to HTTPS, because of --https-redirect"
+		e.Why += "; the request is redirected to HTTPS, because of --https-redirect or because the route asks for a login"
 	}
 	if r.hooks.ExplainIntercept != nil {
 		client, _ := netip.ParseAddr(q.Client) // ExplainTrial reports an invalid address
@@ -100,15 +101,21 @@ func (r *Routes) explainMatch(table *routetable.Table, q api.ExplainRequest) (ap
 func applyLenientReading(table *routetable.Table, request *routetable.Request, sentURL string) string {
 	sent, _, _ := strings.Cut(sentURL, "?")
 	hit, ok := table.Match(request)
-	if !ok || (!strings.Contains(sent, ";") && !strings.HasSuffix(string(request.Path), "%0A")) {
+	if !ok {
 		return ""
 	}
-	switch path, canHandOver := table.ProtectedPath(request, hit.Rule); {
+	lookUp, remark := table.ProtectedSpelling, "; the case of the path is ignored, because the route is protected"
+	if strings.Contains(sent, ";") || strings.HasSuffix(string(request.Path), "%0A") {
+		lookUp, remark = table.ProtectedPath, "; the parameters in the path are not matched"
+	}
+	switch path, canHandOver := lookUp(request, hit.Rule); {
 	case path == nil:
 		return ""
 	case canHandOver:
 		request.Path = path
-		return "; the parameters in the path are not matched"
+		return remark
+	case bytes.Equal(path, request.Path):
+		return "; it answers 400, because some servers ignore case, and another spelling of the path is protected"
 	default:
 		return "; it answers 400, because some servers read the path as " + string(path) + ", which is protected"
 	}

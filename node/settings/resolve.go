@@ -142,8 +142,11 @@ func (d *draft) resolveHTTPS() {
 	if d.Listen.HTTP3 && !d.Listen.Secure() {
 		d.refuse(d.place("http3"), "HTTP/3 needs HTTPS: set --tls-cert and --tls-key, or --tls auto")
 	}
-	if d.Listen.RedirectPort != 0 && !d.Listen.RedirectToHTTPS {
-		d.refuse(d.place("https-redirect-port"), "the port is for the redirect to HTTPS: set --https-redirect")
+	if d.Listen.RedirectPort != 0 && !d.Listen.Secure() {
+		d.refuse(
+			d.place("https-redirect-port"),
+			"the redirect needs HTTPS: set --tls-cert and --tls-key, or --tls auto",
+		)
 	}
 	switch given := d.Listen.HTTPS != ""; {
 	case given && !d.Listen.Secure():

@@ -190,7 +190,7 @@ func (d *draft) listenSettings() []Setting {
 		{
 			Flag: "https-redirect",
 			Key:  "listen.https_redirect",
-			Help: "redirect HTTP requests to HTTPS if their host has a certificate, except for ACME challenges and routes with allow_http",
+			Help: "redirect HTTP requests to HTTPS if their host has a certificate, except for ACME challenges and routes with allow_http; routes with basic or login are redirected without it",
 			set:  onOff(&d.Listen.RedirectToHTTPS),
 		},
 		{
@@ -198,7 +198,7 @@ func (d *draft) listenSettings() []Setting {
 			Key:    "listen.https_redirect_port",
 			Value:  "PORT",
 			Absent: "443 for clients of port 80, otherwise the port of --https",
-			Help:   "port to which --https-redirect sends clients",
+			Help:   "port to which redirects to HTTPS send clients",
 			set:    number(&d.Listen.RedirectPort, 1, 65535),
 		},
 		{

@@ -69,4 +69,5 @@ type Reporter struct {
 	KnownRegions    func() regions.Known
 
 	findings findingHistory
+	guards   guardAudit
 }

@@ -1,43 +1,50 @@
 package match
 
 import (
+	"bytes"
 	"iter"
 	"slices"
-	"strings"
 )
 
 // Candidates yields the matches whose host and path fit a request, in the order in which Find tries them. It does not
-// test their other conditions or their exclusions. It is slower than Find.
+// test their other conditions or their exclusions. It does not allocate, but is slower than Find.
 func (x *Index[R]) Candidates(r *Request) iter.Seq[*Match[R]] {
-	return func(yield func(*Match[R]) bool) {
-		for _, h := range x.hostsFor(string(r.Host)) {
-			for ; h != nil; h = h.lower {
-				if !h.candidates(r.Path, yield) {
-					return
-				}
+	return func(yield func(*Match[R]) bool) { x.candidates(r.Host, r.Path, yield) }
+}
+
+func (x *Index[R]) candidates(name, path []byte, yield func(*Match[R]) bool) {
+	wantsMore := x.exact[string(name)].candidates(path, yield)
+	for dot := bytes.IndexByte(name, '.'); dot >= 0 && wantsMore; dot = bytes.IndexByte(name, '.') {
+		name = name[dot+1:]
+		wantsMore = len(name) > x.longest || x.wildcard[string(name)].candidates(path, yield)
+	}
+	if wantsMore {
+		x.any.candidates(path, yield)
+	}
+}
+
+// candidates yields the matches of h for a path, and reports whether yield wants more. h may be nil.
+func (h *host[R]) candidates(path []byte, yield func(*Match[R]) bool) bool {
+	for ; h != nil; h = h.lower {
+		if !yieldFitting(h.exact[string(path)], path, yield) || !yieldFitting(h.regex, path, yield) {
+			return false
+		}
+		for n := h.prefixes.deepest(path); n != nil; n = n.parent {
+			if !yieldFitting(n.matches, path, yield) {
+				return false
 			}
 		}
 	}
+	return true
 }
 
-// hostsFor returns the entries that apply to a host, the most specific first. Some of them are nil.
-func (x *Index[R]) hostsFor(name string) []*host[R] {
-	all := []*host[R]{x.exact[name]}
-	for _, suffix, ok := strings.Cut(name, "."); ok; _, suffix, ok = strings.Cut(suffix, ".") {
-		all = append(all, x.wildcard[suffix])
+func yieldFitting[R any](matches []*Match[R], path []byte, yield func(*Match[R]) bool) bool {
+	for _, m := range matches {
+		if m.includesBytes(path) && !yield(m) {
+			return false
+		}
 	}
-	return append(all, x.any)
-}
-
-// candidates yields the matches of h for a path, and reports whether yield wants more.
-func (h *host[R]) candidates(path []byte, yield func(*Match[R]) bool) bool {
-	lists := [][]*Match[R]{h.exact[string(path)], h.regex}
-	for n := h.prefixes.deepest(path); n != nil; n = n.parent {
-		lists = append(lists, n.matches)
-	}
-	return !slices.ContainsFunc(lists, func(list []*Match[R]) bool {
-		return slices.ContainsFunc(list, func(m *Match[R]) bool { return m.includesBytes(path) && !yield(m) })
-	})
+	return true
 }
 
 // Admits reports whether a request meets the conditions of m apart from the host and the path, and is not excluded.

@@ -161,6 +161,14 @@ func (p *PreparedEdit) Digest() string { return p.next.contentDigest }
 // changes nothing, or if the new table is not to be served yet.
 func (p *PreparedEdit) Table() *routetable.Table { return p.table }
 
+// ProposedTable is like Table, but also compiles a table that is not to be served yet.
+func (p *PreparedEdit) ProposedTable() *routetable.Table {
+	if p.table != nil && p.table.Digest() == p.Digest() {
+		return p.table
+	}
+	return p.next.table(new(routetable.Table))
+}
+
 // Snapshot encodes the state after Commit for Restore.
 func (p *PreparedEdit) Snapshot() []byte { return p.next.snapshot() }
 

@@ -52,7 +52,8 @@ func (p *probe) spellings() []string {
 	if !p.uses("regex") && !p.uses("rewrite-template") { // their patterns cover only what is below guardedPath
 		all = append(all, guardedPath+";jsessionid=1", guardedPath+"%0a")
 	}
-	return append(all, guardedPath+";x"+file, "/;x"+guardedPath+file)
+	capitals := strings.ToUpper(guardedPath)
+	return append(all, capitals+file, capitals+";x"+file, guardedPath+";x"+file, "/;x"+guardedPath+file)
 }
 
 func (p *probe) checkStrangers() {

@@ -22,7 +22,10 @@ const challengePath = "/.well-known/acme-challenge/"
 
 // Config is the node's part of the redirect.
 type Config struct {
+	// On redirects the requests of all routes.
 	On bool
+	// ForLogins redirects the requests of the routes that ask for a login, even if On is false.
+	ForLogins bool
 	// Port is where the redirect leads. Zero means 443 for clients of port 80, and ListenerPort for other clients.
 	Port int
 
@@ -33,7 +36,7 @@ type Config struct {
 // New returns the feature.
 func New(cfg Config) feature.Feature {
 	feature := feature.Feature{Name: "https_redirect"}
-	if cfg.On {
+	if cfg.On || cfg.ForLogins {
 		feature.Intercept = cfg.intercept
 	}
 	return feature
@@ -41,16 +44,47 @@ func New(cfg Config) feature.Feature {
 
 // Applies reports whether a request without TLS is redirected.
 func (c Config) Applies(table *routetable.Table, r *routetable.Request) bool {
-	if !c.On || r.Listener != "http" {
+	if !c.mayApply(table) || r.Listener != "http" {
 		return false
 	}
 	if len(r.Host) == 0 || bytes.HasPrefix(r.Path, []byte(challengePath)) {
 		return false
 	}
-	if hit, ok := table.Match(r); ok && allowsHTTP(hit.Rule.Spec) {
+	hit, ok := table.Match(r)
+	if c.On && ok && allowsHTTP(hit.Rule.Spec) && !isHandedToLogin(table, r, hit.Rule) {
+		return false
+	}
+	if !c.On && (!ok || (!needsHTTPS(hit.Rule.Spec) && !isHandedToLogin(table, r, hit.Rule))) {
 		return false
 	}
 	return c.HasCertificate(strings.Trim(string(r.Host), "[]"))
+}
+
+func (c Config) mayApply(table *routetable.Table) bool {
+	return c.On || (c.ForLogins && table.HasLogins())
+}
+
+// needsHTTPS reports whether a route is redirected without the node setting.
+func needsHTTPS(r *routetable.Route) bool { return r.AsksForLogin() && !allowsHTTP(r) }
+
+// isHandedToLogin reports whether a request that has matched rule is served by another route that needs HTTPS, because
+// its path is another spelling of that route's path.
+func isHandedToLogin(table *routetable.Table, r *routetable.Request, rule *routetable.CompiledRoute) bool {
+	if !table.HasLogins() {
+		return false
+	}
+	other := *r
+	var canHandOver bool
+	if bytes.IndexByte(r.Path, ';') >= 0 {
+		other.Path, canHandOver = table.ProtectedPath(r, rule)
+	} else {
+		other.Path, canHandOver = table.ProtectedSpelling(r, rule)
+	}
+	if !canHandOver {
+		return false
+	}
+	hit, ok := table.Match(&other)
+	return ok && needsHTTPS(hit.Rule.Spec)
 }
 
 // allowsHTTP reports whether a route asks for plain HTTP. A route that is not served on the listener https does, because
@@ -60,8 +94,13 @@ func allowsHTTP(r *routetable.Route) bool {
 }
 
 func (c Config) intercept(x *exchange.Exchange) *feature.Response {
-	if x.HTTPS {
+	if x.HTTPS || !c.mayApply(x.Table.Compiled) {
 		return nil
+	}
+	scheme, _ := x.Find(message.XForwardedProto)
+	claimsHTTPS := message.EqualFold(scheme, "https")
+	if claimsHTTPS && !c.On {
+		return nil // a client that lies exposes only its own password
 	}
 	request := &x.Scratch.Match
 	*request = routetable.Request{
@@ -69,6 +108,7 @@ func (c Config) intercept(x *exchange.Exchange) *feature.Response {
 		Method:   x.Method,
 		Host:     x.Host,
 		Path:     x.Path,
+		SentPath: x.UpstreamPath,
 		Fields:   &x.Scratch.View,
 	}
 	if announced := headers.IsPreflight(x.Method, x.Fields); announced != nil {
@@ -77,7 +117,7 @@ func (c Config) intercept(x *exchange.Exchange) *feature.Response {
 	if !c.Applies(x.Table.Compiled, request) {
 		return nil
 	}
-	if scheme, _ := x.Find(message.XForwardedProto); !x.Trusted && message.EqualFold(scheme, "https") {
+	if claimsHTTPS && !x.Trusted {
 		x.Result.Reject(problem.Error{
 			Code:   problem.RedirectLoop,
 			Detail: "The node redirects to HTTPS. A proxy reports that the client already uses HTTPS, but that proxy is not in --trusted-proxies.",

@@ -77,3 +77,30 @@ func TestAProxyThatEndsTLSCausesNoLoop(t *testing.T) {
 	expect(t, trusting.Get("/", "Host: a.test", "X-Forwarded-Proto: http"), "HTTP at a trusted proxy", "308 https://a.test/")
 	expect(t, start(t, 0, dataplane.Config{}).Get("/", "Host: a.test", "X-Forwarded-Proto: https"), "HTTPS at another proxy", "508")
 }
+
+func TestWithoutTheSettingOnlyLoginsAreRedirected(t *testing.T) {
+	t.Parallel()
+	const routes = `upstreams: [{name: app, endpoints: ["${SERVICE}"]}]
+routes:
+  - {name: site, upstream: app}
+  - {name: api, match: [{path_prefix: /api}], auth: [{api_key: {}}], upstream: app}
+  - {name: wiki, match: [{path_prefix: /wiki}], auth: [{basic: {file: /missing}}], upstream: app}
+  - {name: camera, match: [{path_prefix: /camera}], auth: [{basic: {file: /missing}}], allow_http: true, upstream: app}`
+	cfg := httpsredirect.Config{ForLogins: true, ListenerPort: func() int { return 8443 }, HasCertificate: func(host string) bool { return host == "a.test" }}
+	service := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+	gateway := proxytest.Start(t, proxytest.Config{Routes: routes, Service: service}, func(*feature.Host) feature.Feature { return httpsredirect.New(cfg) })
+	const asksForPassword = "503" // the password file is missing
+	for request, want := range map[string]string{
+		"a.test /":       "200",
+		"a.test /api":    "401",
+		"a.test /wiki":   "308 https://a.test/wiki",
+		"a.test /WIKI":   "308 https://a.test/WIKI",
+		"a.test /wiki;x": "308 https://a.test/wiki;x",
+		"a.test /camera": asksForPassword,
+		"b.test /wiki":   asksForPassword,
+	} {
+		host, target, _ := strings.Cut(request, " ")
+		expect(t, gateway.Get(target, "Host: "+host, "Authorization: Basic YTpi"), request, want)
+	}
+	expect(t, gateway.Get("/wiki", "Host: a.test", "Authorization: Basic YTpi", "X-Forwarded-Proto: https"), "HTTPS at an untrusted proxy", asksForPassword)
+}

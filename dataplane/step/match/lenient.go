@@ -9,32 +9,43 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// CheckLenientServers keeps a matched request from getting past a protected route by a part of its path that some servers
-// ignore. The rule is final then, so it also removes the rule's API keys from the query.
+// CheckLenientServers keeps a matched request from getting past a protected route by the case of its path, or by a
+// part of the path that some servers ignore. The rule is final then, so it also removes the rule's API keys from the query.
 func (m *Matcher) CheckLenientServers(x *exchange.Exchange) bool {
 	defer takeQueryKeys(x)
 	switch path, canHandOver := protectedPath(x, x.Table, x.Route.CompiledRoute); {
 	case path == nil:
 		return true
 	case canHandOver:
-		x.Path = path // the upstream still gets the parameters
+		x.Path = path // the upstream still gets the path as it was sent
 		return m.match(x)
 	}
-	const detail = "The path has a semicolon or ends with a line break. " +
-		"Some servers ignore that part, and would serve a path that is protected."
+	detail := "The path differs from a protected path only by case. Some servers ignore case, and would serve that path."
+	if hasIgnoredPart(x) {
+		detail = "The path has a semicolon or ends with a line break. " +
+			"Some servers ignore that part, and would serve a path that is protected."
+	}
 	return x.Result.Reject(*problem.Invalid(400, detail))
 }
 
-// protectedPath calls routetable.Table.ProtectedPath if a lenient server would ignore a part of the path. An escaped
-// semicolon does not begin a parameter.
+// hasIgnoredPart reports whether a lenient server would ignore a part of the path. An escaped semicolon does not begin a
+// parameter.
+func hasIgnoredPart(x *exchange.Exchange) bool {
+	return bytes.IndexByte(x.UpstreamPath, ';') >= 0 || bytes.HasSuffix(x.Path, []byte("%0A"))
+}
+
+// protectedPath returns the protected path that a lenient server would serve for x, as routetable.Table.ProtectedPath
+// does.
 func protectedPath(
 	x *exchange.Exchange,
 	p *live.Table,
 	rule *routetable.CompiledRoute,
 ) (path []byte, canHandOver bool) {
-	hasIgnoredPart := bytes.IndexByte(x.UpstreamPath, ';') >= 0 || bytes.HasSuffix(x.Path, []byte("%0A"))
-	if !hasIgnoredPart || x.Preflight {
+	if x.Preflight {
 		return nil, false
+	}
+	if !hasIgnoredPart(x) {
+		return p.Compiled.ProtectedSpelling(&x.Scratch.Match, rule)
 	}
 	x.Scratch.Match.SentPath = x.UpstreamPath
 	return p.Compiled.ProtectedPath(&x.Scratch.Match, rule)

@@ -36,6 +36,31 @@ routes:
 	}
 }
 
+func TestAnotherSpellingOfAPathIsServedByTheRouteThatGuardsIt(t *testing.T) {
+	t.Parallel()
+	gateway := proxytest.Start(t, proxytest.Config{
+		Routes: `
+upstreams: [{name: app, endpoints: ["${SERVICE}"]}]
+routes:
+- {name: rest, upstream: app, encoded_slashes: same_route}
+- {name: search, upstream: app, match: [{path_prefix: /search}], allow: {cidrs: [127.0.0.0/8]}, request_headers: {set: {judged: "${request.path}"}}}
+- {name: admin, upstream: app, match: [{path_prefix: /admin}], allow: {cidrs: [10.0.0.0/8]}}`,
+		Service: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, _ = fmt.Fprint(w, r.RequestURI, " ", r.Header.Get("Judged"))
+		}),
+	})
+	if got, want := gateway.Get("/SEARCH/Hats").Body, "/SEARCH/Hats /search/Hats"; got != want {
+		t.Errorf("the service got %q, want %s", got, want)
+	}
+	for path, want := range map[string]int{
+		"/ADMIN/users": 403, "/%41dmin": 403, "/ADMIN;x/users": 400, "/ADMIN%2Fusers": 400, "//host/ADMIN": 400, "/Blog%2FPost": 200,
+	} {
+		if got := gateway.Get(path).Status; got != want {
+			t.Errorf("%s got %d, want %d", path, got, want)
+		}
+	}
+}
+
 func TestAnEscapedSemicolonDoesNotHideTheRestOfANameFromTheGuards(t *testing.T) {
 	t.Parallel()
 	gateway := proxytest.Start(t, proxytest.Config{

@@ -127,5 +127,5 @@ func isSafeDoubleSlash(p *live.Table, m *routetable.Request, rule *routetable.Co
 		}
 	}
 	hit, ok := p.Compiled.Match(&other)
-	return ok && hit.Rule == rule
+	return ok && hit.Rule == rule && !p.Compiled.CaseHidesGuard(&other, rule)
 }

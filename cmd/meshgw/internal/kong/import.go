@@ -50,6 +50,7 @@ func Import(doc []byte, o Options) (*routetable.Spec, []Note, error) {
 	i.write(rules)
 	i.closeInvalid()
 	i.acceptWholePathPatterns()
+	i.acceptOpenGuards()
 	return i.spec, sorted(i.notes), nil
 }
 
@@ -197,6 +198,33 @@ func (i *importer) acceptWholePathPatterns() {
 		isReported := func(p routetable.Problem) bool { return p.Name == name }
 		if slices.ContainsFunc(routetable.ValidateObject(r), isReported) {
 			r.IgnoreWarnings = []string{name}
+		}
+	}
+}
+
+// acceptOpenGuards silences the errors about guards that do not hold, and notes each of them. Kong routes these requests
+// in the same way. Silencing an error can reveal another error about the same routes.
+func (i *importer) acceptOpenGuards() {
+	routes := map[string]*routetable.Route{}
+	for n := range i.spec.Routes {
+		routes[i.spec.Routes[n].ID().String()] = &i.spec.Routes[n]
+	}
+	for {
+		table, _ := routetable.Compile(i.spec)
+		open := table.AllOpenGuards(func() {})
+		if len(open) == 0 {
+			return
+		}
+		for _, p := range open {
+			i.note(
+				p.Object,
+				"as in Kong, a guard may not hold, which ignore_warnings accepts: %s [%s]",
+				p.Message,
+				p.Name,
+			)
+			if r := routes[p.Object]; !slices.Contains(r.IgnoreWarnings, p.Name) {
+				r.IgnoreWarnings = append(slices.Clip(r.IgnoreWarnings), p.Name)
+			}
 		}
 	}
 }

@@ -1,0 +1,30 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/meshgw/meshgw/api"
+)
+
+// OpenGuard is a reason for which an edit of a route in service would be refused.
+type OpenGuard struct {
+	Route      string `json:"route"`
+	Controller string `json:"controller,omitempty"` // the controller that owns the route, if any
+	Reason     string `json:"reason"`
+}
+
+// openGuards reports the guards that do not hold. The routes of controllers get only notes, because the operator cannot
+// add ignore_warnings to them.
+func (r Survey) openGuards(ofControllers bool) []api.Finding {
+	found := grouped(r, func(a NodeReport) []OpenGuard {
+		isOther := func(g OpenGuard) bool { return (g.Controller != "") != ofControllers }
+		return slices.DeleteFunc(slices.Clone(a.OpenGuards), isOther)
+	})
+	return found.findings("guard_open", func(g OpenGuard, _ []string) (what, next string) {
+		if ofControllers {
+			return fmt.Sprintf("route %s of the controller %s: %s", g.Route, g.Controller, g.Reason), showTable
+		}
+		return fmt.Sprintf("route %s: %s", g.Route, g.Reason), fixGuard
+	})
+}

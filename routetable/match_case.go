@@ -1,0 +1,213 @@
+package routetable
+
+import (
+	"iter"
+	"slices"
+	"sync"
+	"unique"
+
+	"github.com/meshgw/meshgw/routetable/match"
+)
+
+// Express and ASP.NET serve /ADMIN as /admin. So that such a spelling gets past no guard, a request is looked up again
+// in an index that ignores ASCII case. Compiling a table decides which requests of each route need that lookup.
+
+// caseCheck says which requests of a route are looked up again.
+type caseCheck uint8
+
+const (
+	checkNoPaths  caseCheck = iota // the route has all guards of the other routes for its hosts
+	checkCapitals                  // only paths with a capital letter, because the routes that matter have none
+	checkAllPaths
+)
+
+// guardSummary describes a set of protected routes. The zero value is the empty set.
+type guardSummary struct {
+	guards      unique.Handle[string] // the guards of the first route
+	isMixed     bool                  // another route has other guards
+	hasCapitals bool
+}
+
+func (s guardSummary) with(r *CompiledRoute) guardSummary {
+	if s == (guardSummary{}) {
+		s.guards = r.guards
+	}
+	s.isMixed = s.isMixed || s.guards != r.guards
+	s.hasCapitals = s.hasCapitals || r.hasCapitals()
+	return s
+}
+
+// checkFor returns the check that keeps the requests of r from getting past the routes of s.
+func (s guardSummary) checkFor(r *CompiledRoute) caseCheck {
+	switch {
+	case s == guardSummary{}, !s.isMixed && s.guards == r.guards:
+		return checkNoPaths
+	case s.hasCapitals, r.hasCapitals() && r.conditions.HasExclusions():
+		return checkAllPaths
+	}
+	return checkCapitals
+}
+
+// hasCapitals reports whether a path or pattern of r requires a capital letter.
+func (r *CompiledRoute) hasCapitals() bool { return r.folded != &r.conditions }
+
+// compileCaseChecks prepares the second lookup. changed has the routes that are in only one of the two tables.
+func (c *compiler) compileCaseChecks(changed []*CompiledRoute) {
+	c.foldedIndex = c.index
+	if slices.ContainsFunc(c.rules, (*CompiledRoute).hasCapitals) {
+		c.foldedIndex = c.old.foldedIndex.Update(foldedConditionsOf(c.rules), foldedConditionsOf(changed), older)
+	}
+	c.caseChecks = make([]caseCheck, c.ruleIndexLimit)
+
+	var all guardSummary
+	for _, r := range c.rules {
+		if r.hasGuards() && !r.TCP {
+			all = all.with(r)
+		}
+	}
+	mayLackGuard := func(r *CompiledRoute) bool { return len(r.Targets) > 0 && all.checkFor(r) != checkNoPaths }
+	if !slices.ContainsFunc(c.rules, mayLackGuard) {
+		return
+	}
+	byHost, wildcards := summarizeGuards(c.rules)
+	for _, r := range c.rules {
+		if !mayLackGuard(r) {
+			continue
+		}
+		check := wildcards.checkFor(r)
+		for _, host := range r.conditions.Hosts {
+			if host[0] == '*' {
+				check = all.checkFor(r)
+				break
+			}
+			check = max(check, byHost[host].checkFor(r))
+		}
+		c.caseChecks[r.Index] = check
+	}
+}
+
+// summarizeGuards describes the protected routes of each exact host, and the protected routes for all other hosts.
+func summarizeGuards(routes []*CompiledRoute) (byHost map[string]guardSummary, wildcards guardSummary) {
+	byHost = map[string]guardSummary{}
+	for _, r := range routes {
+		if !r.hasGuards() || r.TCP {
+			continue
+		}
+		for _, host := range r.conditions.Hosts {
+			if host[0] == '*' {
+				wildcards = wildcards.with(r)
+			} else {
+				byHost[host] = byHost[host].with(r)
+			}
+		}
+	}
+	return byHost, wildcards
+}
+
+func foldedConditionsOf(routes []*CompiledRoute) iter.Seq[*match.Route[CompiledRoute]] {
+	return func(yield func(*match.Route[CompiledRoute]) bool) {
+		for _, r := range routes {
+			if !yield(r.folded) {
+				return
+			}
+		}
+	}
+}
+
+// CaseHidesGuard reports whether a request that has matched rule would get past a guard if its upstream ignored the
+// case of the path.
+func (t *Table) CaseHidesGuard(r *Request, rule *CompiledRoute) bool {
+	hidden, _ := t.hiddenByCase(r, rule)
+	return hidden != nil
+}
+
+// ProtectedSpelling is like ProtectedPath, for a request whose path has no parts that servers ignore. If CaseHidesGuard
+// holds, it returns the path as the protected route spells it, or the path of r if that route has a pattern. Otherwise
+// it returns nil, and does not allocate.
+func (t *Table) ProtectedSpelling(r *Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
+	if t.caseChecks[rule.Index] == checkNoPaths {
+		return nil, false
+	}
+	hidden, isOnListener := t.hiddenByCase(r, rule)
+	if hidden == nil {
+		return nil, false
+	}
+	respelled := *r
+	respelled.Path = hidden.Respell(r.Path)
+	if respelled.Path == nil {
+		return r.Path, false
+	}
+	other := hidden.Of
+	hit, _ := t.Match(&respelled)
+	isForwarded := isOnListener && hit.Rule == other && len(other.Targets) > 0 && !other.RewritesPath()
+	return respelled.Path, isForwarded && other.missingGuard(rule) == noGuard
+}
+
+// foldedPaths has the buffers for paths in lower case.
+var foldedPaths = sync.Pool{New: func() any { return new([]byte) }}
+
+// hiddenByCase returns the match of the protected route for CaseHidesGuard, or nil. As for ProtectedPath, a route for
+// the listener http does not hide the guards on the listener https. isOnListener is false for such a guard.
+func (t *Table) hiddenByCase(r *Request, rule *CompiledRoute) (hidden *match.Match[CompiledRoute], isOnListener bool) {
+	if check := t.caseChecks[rule.Index]; check == checkNoPaths ||
+		(check == checkCapitals && !match.HasCapitals(r.Path)) {
+		return nil, false
+	}
+	buffer := foldedPaths.Get().(*[]byte)
+	defer foldedPaths.Put(buffer)
+	*buffer = match.AppendFolded((*buffer)[:0], r.Path)
+	folded := r.forMatch()
+	folded.Path = *buffer
+
+	if r.isHTTPSAtProxy() {
+		folded.Listener = "https"
+		_, secure := t.findFolded(folded, r.Path, rule)
+		if rule.isHTTPSOnly() || (secure != nil && (rule.servesHTTPS() || secure.Of.isHTTPSOnly())) {
+			return secure, true
+		}
+		folded.Listener = r.Listener
+	}
+	winner, hidden := t.findFolded(folded, r.Path, rule)
+	if hidden != nil || r.Listener != "http" || r.HTTPS || !rule.servesHTTPS() {
+		return hidden, true
+	}
+	if winner == rule || (winner != nil && winner.sharesUpstream(rule) && !winner.RewritesPath()) {
+		return nil, false // the other spelling reaches the upstream over HTTP anyway
+	}
+	folded.Listener = "https"
+	_, hidden = t.findFolded(folded, r.Path, rule)
+	return hidden, false
+}
+
+// findFolded returns the route that wins a request if case is ignored. hidden is the match of a route that keeps the
+// request from the upstream of rule, with a guard that rule lacks. sent is the path in its original case.
+func (t *Table) findFolded(
+	folded *match.Request, sent []byte, rule *CompiledRoute,
+) (winner *CompiledRoute, hidden *match.Match[CompiledRoute]) {
+	var first *match.Match[CompiledRoute]
+	for m := range t.foldedIndex.Candidates(folded) {
+		if !m.Admits(folded) {
+			continue
+		}
+		written := &m.Of.conditions.Matches[m.Order]
+		if first == nil {
+			first = written
+			winner = m.Of
+		} else if !written.IsRespellingOf(first) { // routes for several spellings of one path are tied
+			continue
+		}
+		if m.Of == rule && written == first {
+			return winner, nil
+		}
+		isBypassed := m.Of.hasGuards() && (m.Of.Spec.refusesAll() || rule.sharesUpstream(m.Of)) &&
+			lacksGuard(rule, m.Of)
+		// A route for the path as it was sent wins here only if rule excludes another spelling of that path.
+		if written.Fits(sent) && (!isBypassed || !rule.conditions.HasExclusions()) {
+			return winner, nil
+		}
+		if isBypassed && hidden == nil {
+			hidden = written
+		}
+	}
+	return winner, hidden
+}

@@ -1,0 +1,197 @@
+package routetable_test
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/meshgw/meshgw/internal/state/crdt"
+	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/routefile"
+	"github.com/meshgw/meshgw/test/tabletest"
+)
+
+func decodeRoutes(t rapid.TB, routes string) *routefile.File {
+	t.Helper()
+	file, err := routefile.Decode(nil, tabletest.File(twoUpstreams+"routes:\n"+routes))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+// servedBy returns the name of the route that serves a request, as the data plane determines it, or the status.
+func servedBy(table *routetable.Table, r routetable.Request) string {
+	hit, ok := table.Match(&r)
+	if !ok {
+		return "404"
+	}
+	lookUp := table.ProtectedSpelling
+	if bytes.Contains(r.Path, []byte(";")) || bytes.HasSuffix(r.Path, []byte("%0A")) {
+		lookUp = table.ProtectedPath
+	}
+	switch path, canHandOver := lookUp(&r, hit.Rule); {
+	case canHandOver:
+		r.Path = path
+		hit, _ = table.Match(&r)
+	case path != nil:
+		return "400"
+	}
+	return hit.Rule.Name
+}
+
+func requestOn(listener, host, path string) routetable.Request {
+	listener, isAtProxy := strings.CutSuffix(listener, " behind TLS")
+	return routetable.Request{Listener: listener, HTTPS: isAtProxy, Method: []byte("GET"), Host: []byte(host), Path: []byte(path)}
+}
+
+const (
+	openSite   = "- {name: site, upstream: app}\n"
+	keyedAdmin = "- {name: admin, upstream: app, auth: [{api_key: {}}], match: [{path_prefix: /admin}]}\n"
+)
+
+func guardFor(match string) string {
+	return "- {name: guard, upstream: app, auth: [{api_key: {}}], " + match + "}\n"
+}
+
+func TestCaseDoesNotHideAGuard(t *testing.T) {
+	t.Parallel()
+	const httpsOnly = "listeners: [https], match: [{path_prefix: /admin}]"
+	for _, c := range []struct {
+		routes, listener string
+		want             map[string]string
+	}{
+		{openSite + keyedAdmin + "- {name: health, upstream: app, match: [{path: /admin/health}]}", "http", map[string]string{
+			"/ADMIN/users": "admin", "/Admin": "admin", "/ADMIN;x/users": "400", "/ADMIN%0A": "400", "/admin;ID=1": "admin",
+			"/Administrator": "site", "/Blog;X": "site", "/ADMIN/HEALTH": "site", "/admin/HEALTH": "admin",
+		}},
+		{openSite + guardFor("match: [{path_prefix: /Billing}, {path: /café}]"), "http", map[string]string{"/billing/1": "guard", "/CAF%C3%A9": "guard"}},
+		{openSite + guardFor("match: [{path_regex: '/users/[0-9]+/export'}, {path_regex: '/Ids/[^A-Z]+'}, {path_regex: '/[A-C]{2}'}]"), "http", map[string]string{
+			"/users/7/EXPORT": "400", "/USERS/7": "site", "/ids/abc": "400", "/ab": "400", "/xy": "site",
+		}},
+		{openSite + keyedAdmin + "- {name: a-page, upstream: app, match: [{path_prefix: /ADMIN}]}", "http", map[string]string{"/ADMIN/1": "a-page", "/Admin": "admin"}},
+		{openSite + keyedAdmin + "- {name: z-page, upstream: app, match: [{path_prefix: /ADMIN}]}", "http", map[string]string{"/ADMIN/1": "z-page", "/Admin": "admin"}},
+		{openSite + "- {name: closed, respond: {status: 404}, match: [{path_prefix: /metrics}]}", "http", map[string]string{"/METRICS": "400"}},
+		{openSite + guardFor("rewrite: {path_prefix: /x}, match: [{path_prefix: /admin}]"), "http", map[string]string{"/ADMIN": "400"}},
+		{"- {name: site, upstream: other}\n" + keyedAdmin, "http", map[string]string{"/ADMIN": "site"}},
+		{"- {name: site, upstream: app, allow: [10.0.0.0/8]}\n" + keyedAdmin, "http", map[string]string{"/ADMIN": "400"}},
+		{"- {name: site, upstream: app, auth: [{api_key: {}}]}\n" + keyedAdmin, "http", map[string]string{"/ADMIN": "site"}},
+		{
+			"- {name: site, upstream: app, match: [{path_prefix: /}, {path_prefix: /admin}]}\n" + guardFor("match: [{path_prefix: /admin, methods: [GET]}]"), "http",
+			map[string]string{"/ADMIN": "guard"},
+		},
+		{
+			"- {name: docs, upstream: app, match: [{path_prefix: /docs, exclude: [{path_prefix: /docs/Drafts}]}]}\n" + guardFor("hosts: ['*']"), "http",
+			map[string]string{"/docs/drafts": "400", "/docs/DRAFTS": "400", "/docs/Drafts": "guard", "/docs/Intro": "docs"},
+		},
+		{openSite + guardFor(httpsOnly), "http behind TLS", map[string]string{"/ADMIN": "guard"}},
+		{
+			openSite + guardFor(httpsOnly) + "- {name: up, listeners: [http], match: [{path_prefix: /admin}], redirect: {scheme: https}}", "http",
+			map[string]string{"/ADMIN": "400", "/admin": "up", "/Blog": "site"},
+		},
+		{
+			"- {name: site, upstream: app, listeners: [https]}\n- {name: plain, listeners: [http], respond: {status: 403}}", "http behind TLS",
+			map[string]string{"/Blog": "site"},
+		},
+	} {
+		table := compile(t, decodeRoutes(t, c.routes).Spec)
+		for path, want := range c.want {
+			if got := servedBy(table, requestOn(c.listener, "a.test", path)); got != want {
+				t.Errorf("%s on %s got %s, want %s, with\n%s", path, c.listener, got, want, c.routes)
+			}
+		}
+	}
+}
+
+func TestARecompiledTableIgnoresTheCaseOfItsNewRoutes(t *testing.T) {
+	t.Parallel()
+	all := decodeRoutes(t, keyedAdmin+guardFor("hosts: [a.test], match: [{path_prefix: /Billing}]")+openSite).Spec.Objects()
+	admin, billing, site := all.Routes[0], all.Routes[1], all.Routes[2]
+	table := new(routetable.Table)
+	for _, step := range []struct {
+		routes []*routetable.Route
+		want   string
+	}{
+		{[]*routetable.Route{site}, "site site"},
+		{[]*routetable.Route{admin, site}, "admin site"},
+		{[]*routetable.Route{admin, billing, site}, "admin guard"},
+		{[]*routetable.Route{billing, site}, "site guard"},
+		{[]*routetable.Route{admin, site}, "admin site"},
+	} {
+		all.Routes = step.routes
+		table = table.Recompile(all, crdt.Stamp{}, "")
+		got := servedBy(table, requestOn("http", "a.test", "/ADMIN")) + " " + servedBy(table, requestOn("http", "a.test", "/billing"))
+		if got != step.want {
+			t.Errorf("got %s, want %s", got, step.want)
+		}
+	}
+}
+
+func TestIgnoringCaseDoesNotAllocate(t *testing.T) {
+	table := compile(t, decodeRoutes(t, openSite+keyedAdmin+
+		"- {name: shop, upstream: app, hosts: ['*.test'], match: [{path_prefix: /shop}]}\n"+
+		guardFor("match: [{path_regex: '/Users/[0-9]+'}]")).Spec)
+	for _, path := range []string{"/", "/Blog/ReadMe", "/SHOP/cart", "/admin/Users", "/Users/me"} {
+		r := requestOn("http", "a.test", path)
+		hit, _ := table.Match(&r)
+		if n := testing.AllocsPerRun(100, func() { table.ProtectedSpelling(&r, hit.Rule) }); n > 0 {
+			t.Errorf("%s takes %v allocations", path, n)
+		}
+	}
+}
+
+// drawSpelling returns a path that a lenient server reads as path.
+func drawSpelling(t *rapid.T, path string) string {
+	spelled := []byte(path)
+	for i, c := range spelled {
+		if 'a' <= c && c <= 'z' && rapid.IntRange(0, 3).Draw(t, "capital") == 0 {
+			spelled[i] = c - 'a' + 'A'
+		}
+	}
+	segments := strings.Split(string(spelled), "/")
+	segments[1] += rapid.SampledFrom([]string{"", "", ";x", ";ID=1"}).Draw(t, "parameter")
+	return strings.Join(segments, "/") + rapid.SampledFrom([]string{"", "", "", "%0A"}).Draw(t, "ending")
+}
+
+// The tables have none of the exceptions that the manual lists as deliberate.
+func TestATableIsRefusedOrNoSpellingGetsPastItsGuard(t *testing.T) {
+	t.Parallel()
+	accepted := 0
+	rapid.Check(t, func(t *rapid.T) {
+		draw := func(label string, choices ...string) string { return rapid.SampledFrom(choices).Draw(t, label) }
+		drawPlace := func() string {
+			return draw("hosts", "", "hosts: [a.test], ", "hosts: [a.test, b.test], ") + draw("listeners", "", "", "listeners: [https], ")
+		}
+		place := drawPlace()
+		guard := draw("guard", "auth: [{api_key: {}}]", "allow: [10.0.0.0/8]", "deny: [192.0.2.0/24]")
+		match := draw("match", "path_prefix: /admin", "path_prefix: /Admin", "path_regex: '/admin(/.*)?'", "path_regex: '/[A-C]dmin(/.*)?'",
+			"path: /admin", "path_prefix: /admin*", "path_regex: ^/admin")
+		routes := fmt.Sprintf("- {name: guard, %s%s%s, upstream: app, match: [{%s}]}\n",
+			draw("place", place, place, drawPlace()), draw("precedence", "", "precedence: 1, "), guard, match)
+		routes += "- {name: site, " + place + draw("other guard", "", "auth: [{api_key: {header: x-other}}], ") + "upstream: app}\n"
+		routes += draw("rival", "", "",
+			"- {name: images, "+place+"upstream: app, match: [{path_regex: '/.*[.]png'}]}\n",
+			"- {name: before, "+place+"upstream: app, match: [{"+match+"}]}\n")
+		routes += draw("redirect", "", "- {name: up, hosts: [a.test, b.test, c.test], precedence: 2, listeners: [http], redirect: {scheme: https}}\n")
+
+		file := decodeRoutes(t, routes)
+		if file.Validate().Err() != nil {
+			return
+		}
+		accepted++
+		table, _ := routetable.Compile(file.Spec)
+		for range 20 {
+			path := drawSpelling(t, draw("path", "/admin", "/admin/", "/admin/users", "/admin/scan.png"))
+			r := requestOn(draw("listener", "http", "https", "http behind TLS"), draw("host", "a.test", "b.test", "c.test"), path)
+			if got := servedBy(table, r); got == "site" || got == "images" || got == "before" {
+				t.Fatalf("%s%s on %s (TLS at a proxy: %t) is served by %s, with\n%s", r.Host, path, r.Listener, r.HTTPS, got, routes)
+			}
+		}
+	})
+	if accepted == 0 {
+		t.Error("every table was refused")
+	}
+}

@@ -1,0 +1,165 @@
+package routetable
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/routetable/check"
+	"github.com/meshgw/meshgw/routetable/match"
+)
+
+// Some warnings say that a guard does not hold. They are errors wherever the author of a route can answer: in offline
+// validation, and in an edit of that route. They never keep a stored table from being served.
+
+// OpenGuards returns an error for each guard that does not hold because of a route of part that isChanged selects.
+// t is the table with part in it. warnings is the result of validating part.
+func (t *Table) OpenGuards(part *Spec, isChanged func(ID) bool, warnings Problems) Problems {
+	errs := t.guardWarnings(part, isChanged, warnings)
+	for i := range errs {
+		errs[i].Severity = Error
+		errs[i].Message += ". To accept the risk, add " + errs[i].Name + " to ignore_warnings"
+	}
+	return errs
+}
+
+// guardWarnings returns the findings of OpenGuards as warnings.
+func (t *Table) guardWarnings(part *Spec, isChanged func(ID) bool, warnings Problems) (found Problems) {
+	for _, w := range warnings {
+		if w.opensGuard && isChanged(ParseID(w.Object)) {
+			found = append(found, w)
+		}
+	}
+	return slices.Concat(found, t.shadowedGuards(part, isChanged), t.Bypassed(part, isChanged))
+}
+
+// AllOpenGuards returns the findings of OpenGuards for all routes of t, as warnings without a field. It calls yield
+// between the steps of its work.
+func (t *Table) AllOpenGuards(yield func()) Problems {
+	if !slices.ContainsFunc(t.rules, (*CompiledRoute).hasGuards) {
+		return nil
+	}
+	all := &Spec{Routes: make([]Route, len(t.rules))}
+	var warnings Problems
+	for i, r := range t.rules {
+		yield()
+		all.Routes[i] = *r.Spec
+		if r.hasGuards() {
+			warnings = append(warnings, ValidateObject(r.Spec)...)
+		}
+	}
+	found := t.guardWarnings(all, everyObject, warnings)
+	for i := range found {
+		found[i].Path = ""
+	}
+	return found
+}
+
+func everyObject(ID) bool { return true }
+
+// opensGuard reports whether a warning about a field of the current object says that a guard does not hold.
+func (v *validator) opensGuard(name warning, field string) bool {
+	isMistakenMatch := name == warnLiteralWildcard || name == warnPartialRegex || name == warnNeverMatches
+	// A mistaken exclusion leaves more paths protected, not fewer.
+	isCondition := strings.HasPrefix(field, "match[") && !strings.Contains(field, ".exclude")
+	return name == warnAnyAudience || (v.isProtected && isMistakenMatch && isCondition)
+}
+
+// anyAudience warns of a jwt method that accepts every token of its issuer. A shared secret belongs to one application.
+func (v *validator) anyAudience(r *Route) {
+	for i := range r.Auth {
+		if j := r.Auth[i].JWT; j != nil && j.JWKS != "" && j.Audience == "" && len(j.Require) == 0 {
+			v.warnf(
+				warnAnyAudience,
+				check.Element("auth", i)+".jwt",
+				"accepts the tokens that the issuer has made for other applications: set audience or require",
+			)
+		}
+	}
+}
+
+// shadowedGuards warns if a route gets all requests of a protected match, and serves content without a guard of that
+// match. One of the two routes must be a route of part that isChanged selects.
+func (t *Table) shadowedGuards(part *Spec, isChanged func(ID) bool) (warnings Problems) {
+	changed := t.changedRoutes(part, isChanged)
+	if len(changed) == 0 {
+		return nil
+	}
+	report := func(protected, winner *CompiledRoute, field string, describe func() string) {
+		if !winner.servesContent() || winner.ignores(warnShadowed) || !lacksGuard(winner, protected) {
+			return
+		}
+		if i, ok := changed[protected]; ok {
+			warnings = warnings.withWarning(warnShadowed, protected.Spec, check.Element("routes", i)+field,
+				"%s. That route lacks this route's %s", describe(), winner.missingGuard(protected))
+		} else if i, ok := changed[winner]; ok {
+			warnings = warnings.withWarning(warnShadowed, winner.Spec, check.Element("routes", i),
+				"takes the place of %s", describeProtected(winner, protected))
+		}
+	}
+	for _, r := range t.rules {
+		if !r.hasGuards() || r.ignores(warnShadowed) {
+			continue
+		}
+		if r.TCP {
+			if rival := t.rivalOf(r); rival != nil {
+				report(r, rival, "", func() string { return rivalText(rival) })
+			}
+			continue
+		}
+		if r.isFallback() {
+			continue
+		}
+		for i := range r.conditions.Matches {
+			if winner := t.openCover(&r.conditions.Matches[i]); winner != nil {
+				report(r, winner, matchField(&r.conditions.Matches[i]), func() string { return t.coveredText(r, i) })
+			}
+		}
+	}
+	return slices.CompactFunc(warnings, func(a, b Problem) bool { return a == b })
+}
+
+// openCover returns a route that gets all requests of a protected match for one of its hosts, and serves content without
+// its guards. It returns nil if there is no such route.
+func (t *Table) openCover(protected *match.Match[CompiledRoute]) *CompiledRoute {
+	for _, host := range protected.Of.conditions.Hosts {
+		if m, _ := t.index.CoveredBy(
+			host,
+			protected,
+		); m != nil && m.Of.servesContent() &&
+			lacksGuard(m.Of, protected.Of) {
+			return m.Of
+		}
+	}
+	return nil
+}
+
+// changedRoutes returns the index in part of each route that isChanged selects.
+func (t *Table) changedRoutes(part *Spec, isChanged func(ID) bool) map[*CompiledRoute]int {
+	changed := map[*CompiledRoute]int{}
+	for i := range part.Routes {
+		if !isChanged(part.Routes[i].ID()) {
+			continue
+		}
+		if r := t.CompiledRoute(part.Routes[i].Name); r != nil {
+			changed[r] = i
+		}
+	}
+	return changed
+}
+
+// matchField returns the end of the field path of a match, which is empty if its route has no key match.
+func matchField(m *match.Match[CompiledRoute]) string {
+	if len(m.Of.Spec.Match) == 0 {
+		return ""
+	}
+	return "." + check.Element("match", m.Order)
+}
+
+// withoutRepeated removes the warnings that one of the errors repeats.
+func (ps Problems) withoutRepeated(errs Problems) Problems {
+	isError := make(map[[2]string]bool, len(errs))
+	for _, e := range errs {
+		isError[[2]string{e.Name, e.Path}] = true
+	}
+	return slices.DeleteFunc(ps, func(w Problem) bool { return isError[[2]string{w.Name, w.Path}] })
+}
