@@ -29,6 +29,9 @@ func (k *Keys) Set(set *KeySet) {
 	k.current.Store(newGeneration(set))
 }
 
+// Clear removes the key set, so that all tokens are rejected.
+func (k *Keys) Clear() { k.current.Store(nil) }
+
 // Unusable returns why keys of the key set were skipped, or nil; see KeySet.Unusable.
 func (k *Keys) Unusable() error {
 	if g := k.current.Load(); g != nil {

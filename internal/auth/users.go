@@ -2,6 +2,7 @@ package auth
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -31,6 +32,7 @@ type Passwords struct {
 	hashes  map[string]passwordHash
 	decoy   passwordHash // checked for unknown users, so that the response time does not reveal whether a user exists
 	content []byte
+	skipped error // why the first unusable line was skipped, and how many others were
 }
 
 // passwordHash compares a password with a hash, which is slow on purpose.
@@ -41,6 +43,19 @@ type passwordHash interface{ matches(password []byte) bool }
 // follow, as in files for nginx. Empty lines and lines that
 // begin with # are ignored. Errors name the line and show nothing of its content.
 func ParsePasswords(data []byte) (*Passwords, error) {
+	p, err := ParseUsablePasswords(data)
+	if err != nil {
+		return nil, err
+	}
+	if p.skipped != nil {
+		return nil, p.skipped
+	}
+	return p, nil
+}
+
+// ParseUsablePasswords is like ParsePasswords, but leaves out the users who have an invalid line or more than one line.
+// It fails if no user remains.
+func ParseUsablePasswords(data []byte) (*Passwords, error) {
 	if len(data) > MaxPasswords {
 		return nil, fmt.Errorf("password file: more than %d bytes", MaxPasswords)
 	}
@@ -49,33 +64,44 @@ func ParsePasswords(data []byte) (*Passwords, error) {
 		return nil, fmt.Errorf("password file: %w", err)
 	}
 	p := &Passwords{hashes: map[string]passwordHash{}, content: bytes.Clone(data)}
+	seen := map[string]bool{}
 	n := 0
+	skipped := 0
 	for line := range strings.Lines(string(text)) {
 		n++
 		line = textfile.Trim(line)
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		if err := p.add(line); err != nil {
-			return nil, fmt.Errorf("password file: line %d: %w", n, err)
+		if err := p.add(line, seen); err != nil {
+			if skipped == 0 {
+				p.skipped = fmt.Errorf("password file: line %d: %w", n, err)
+			}
+			skipped++
 		}
 	}
-	if p.decoy == nil {
-		return nil, fmt.Errorf("password file: %w", errNoUsers)
+	if skipped > 1 {
+		p.skipped = fmt.Errorf("%w (%d lines are unusable in all)", p.skipped, skipped)
+	}
+	if len(p.hashes) == 0 {
+		return nil, cmp.Or(p.skipped, fmt.Errorf("password file: %w", errNoUsers))
 	}
 	return p, nil
 }
 
-func (p *Passwords) add(line string) error {
-	if len(line) > maxLine {
-		return errLineTooLong
-	}
+// add adds the user of a line. seen has the names in all earlier lines, including the invalid lines.
+func (p *Passwords) add(line string, seen map[string]bool) error {
 	name, hash, ok := strings.Cut(line, ":")
 	name = textfile.Trim(name)
-	if !ok || name == "" || len(name) > maxName {
+	isRepeated := seen[name]
+	seen[name] = true
+	delete(p.hashes, name) // the earlier line may have the password that this line was meant to replace
+	switch {
+	case len(line) > maxLine:
+		return errLineTooLong
+	case !ok || name == "" || len(name) > maxName:
 		return errLineSyntax
-	}
-	if p.hashes[name] != nil {
+	case isRepeated:
 		return errDuplicateUser
 	}
 	hash, _, _ = strings.Cut(hash, ":")
@@ -119,7 +145,7 @@ const (
 	NotCached Verdict = iota // not in the cache: call Check
 	Admitted                 // name and password are correct
 	Refused                  // name or password is wrong
-	NoUsers                  // no password file is loaded yet
+	NoUsers                  // no password file is loaded
 )
 
 // Users verifies logins with a password file. The zero Users has no password file and
@@ -150,6 +176,17 @@ func (u *Users) Set(p *Passwords, secret [32]byte) {
 		accepted:  accepted,
 		rejected:  newCache[struct{}](cachedLogins),
 	})
+}
+
+// Clear removes the password file, so that all logins are rejected.
+func (u *Users) Clear() { u.current.Store(nil) }
+
+// Unusable returns why lines of the password file were skipped, or nil.
+func (u *Users) Unusable() error {
+	if n := u.current.Load(); n != nil {
+		return n.skipped
+	}
+	return nil
 }
 
 // Ready reports whether a password file is loaded.

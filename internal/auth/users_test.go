@@ -128,6 +128,21 @@ func TestPasswordFilesAreReadStrictly(t *testing.T) {
 	}
 }
 
+func TestAnUnusableLineRejectsOnlyItsUser(t *testing.T) {
+	good := ":" + hash(t, "x") + "\n"
+	for _, lines := range []string{"bob:{SHA}x\n", "bob" + good + "bob" + good + "bob" + good, "bob:x\nbob" + good, "bob" + good + "bob:!\n"} {
+		p, err := auth.ParseUsablePasswords([]byte("ann" + good + lines))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var u auth.Users
+		u.Set(p, [32]byte{1})
+		if !u.Check(login("ann", "x")) || u.Check(login("bob", "x")) || u.Unusable() == nil {
+			t.Errorf("%q: want only ann admitted, and a reason; got the reason %v", lines, u.Unusable())
+		}
+	}
+}
+
 func TestBasicReadsWhatClientsSend(t *testing.T) {
 	encode := func(s string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte(s)) }
 	for _, c := range []struct {

@@ -44,6 +44,8 @@ type source struct {
 	seen     files.Seen // the file when it was read
 	version  uint64     // the version of the secret when it was read
 
+	failingSince time.Time // since when a file or secret has been unusable; only valid while err is set
+
 	set    *auth.KeySet // loaded last; of whoever loads, like copied
 	copied bool         // the data directory has it
 }
@@ -84,6 +86,15 @@ func (s *source) ready() bool {
 	return s.keys.Ready()
 }
 
+// clear makes the source reject all credentials until it is loaded again.
+func (s *source) clear() {
+	if s.users != nil {
+		s.users.Clear()
+		return
+	}
+	s.keys.Clear()
+}
+
 func (s *source) lastError() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,7 +104,7 @@ func (s *source) lastError() error {
 // load parses data and puts it to use. changed = it is another key set than before.
 func (s *source) load(data []byte, secret [32]byte) (changed bool, err error) {
 	if s.users != nil {
-		p, err := auth.ParsePasswords(data)
+		p, err := auth.ParseUsablePasswords(data)
 		if err == nil {
 			s.users.Set(p, secret)
 		}
@@ -117,12 +128,12 @@ func (s *source) load(data []byte, secret [32]byte) (changed bool, err error) {
 	return changed, nil
 }
 
-// readIfChanged reads the file or secret unless it is the same as at the last call. The caller
+// readIfChanged reads the file or secret unless it was loaded at the last call and is still the same. The caller
 // holds s.mu.
 func (s *source) readIfChanged(secrets files.Secrets) (data []byte, changed bool, err error) {
 	if files.NamesSecret(s.location) {
 		version := secrets.Version(s.location)
-		if version != 0 && version == s.version {
+		if s.err == nil && version != 0 && version == s.version {
 			return nil, false, nil
 		}
 		s.version = version
@@ -130,7 +141,7 @@ func (s *source) readIfChanged(secrets files.Secrets) (data []byte, changed bool
 		return data, true, err
 	}
 	seen := files.Look(s.location)
-	if seen[0] != nil && seen.Equal(s.seen) {
+	if s.err == nil && seen[0] != nil && seen.Equal(s.seen) {
 		return nil, false, nil
 	}
 	s.seen = seen

@@ -27,9 +27,12 @@ import (
 // fileInterval is how often files are checked for changes.
 const fileInterval = 2 * time.Second
 
+// replaceTime is how long a file may be unusable while a program replaces it. The next regular check comes later.
+const replaceTime = fileInterval / 2
+
 // Store loads what clients are authenticated with: key sets of token issuers and password
-// files. What is loaded stays in use while its file is missing or its issuer does not
-// respond. Before the first load, all requests to its routes are rejected.
+// files. Keys from a URL stay in use while their issuer does not respond. A file or secret counts as it
+// is now: while it is missing or unusable, and before the first load, its method rejects all credentials.
 type Store struct {
 	dir    *datadir.Dir
 	log    zerolog.Logger
@@ -170,6 +173,20 @@ func (s *Store) MissingFor(rule *routetable.CompiledRoute) []string {
 
 var errNotRead = errors.New("not read yet")
 
+// Problems returns a sorted message for each password file that is in use although some of its lines are not.
+func (s *Store) Problems() (all []string) {
+	for _, source := range s.all() {
+		if source.users == nil {
+			continue
+		}
+		if err := source.users.Unusable(); err != nil {
+			all = append(all, fmt.Sprintf("auth by %s rejects some users: %v", source.location, err))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
 // Run checks files and fetches from URLs until ctx ends.
 func (s *Store) Run(ctx context.Context) {
 	var running sync.WaitGroup
@@ -209,7 +226,8 @@ func (s *Store) Reload() {
 	loop.Wake(s.wakeup)
 }
 
-// reloadIfChanged reads a file if it has changed.
+// reloadIfChanged reads a file if it has changed. If the file stays unusable, its previous content is dropped, because
+// the change may have removed a user or a key.
 func (s *Store) reloadIfChanged(source *source) {
 	source.mu.Lock()
 	defer source.mu.Unlock()
@@ -219,6 +237,17 @@ func (s *Store) reloadIfChanged(source *source) {
 	}
 	if err == nil {
 		_, err = source.load(data, s.secret)
+	}
+	switch {
+	case err == nil:
+	case source.err == nil:
+		source.failingSince = time.Now()
+	case source.ready() && time.Since(source.failingSince) >= replaceTime:
+		source.clear()
+		s.log.Error().
+			Err(err).
+			Str("source", source.redacted()).
+			Msg("credentials are still unusable; the old ones are no longer accepted")
 	}
 	s.recordResult(source, err)
 }
@@ -242,12 +271,20 @@ func (s *Store) recordResult(source *source, err error) {
 			Err(err).
 			Str("source", source.redacted()).
 			Bool("old_ones_hold", source.ready()).
-			Msg("could not load credentials; the old ones stay in use, if there are any")
+			Msg("could not load credentials")
 	case err == nil && source.err != nil:
 		s.log.Info().Str("source", source.redacted()).Msg("credentials loaded again")
 	}
 	if source.weakness != "" && err == nil {
 		s.log.Warn().Str("source", source.redacted()).Msg(source.weakness)
+	}
+	if source.users != nil && err == nil {
+		if unusable := source.users.Unusable(); unusable != nil {
+			s.log.Warn().
+				Err(unusable).
+				Str("source", source.redacted()).
+				Msg("some lines of a password file cannot be used: their users are rejected")
+		}
 	}
 	if source.keys != nil && err == nil {
 		unusable := source.keys.Unusable()

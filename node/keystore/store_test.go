@@ -302,7 +302,7 @@ func TestFilesAreReadBeforeAnybodyIsJudgedAndWhenTheyChange(t *testing.T) {
 	}
 	c.reloadIfChanged(c.all()[0])
 	if !users.Check(login("pear")) {
-		t.Error("a damaged file took away what held")
+		t.Error("one look at a damaged file took away what held")
 	}
 	if err := c.all()[0].lastError(); err == nil || strings.Contains(err.Error(), "clear text") {
 		t.Errorf("trouble: %v", err)
@@ -319,6 +319,63 @@ func TestFilesAreReadBeforeAnybodyIsJudgedAndWhenTheyChange(t *testing.T) {
 	}
 	if err := verifies(c.Keys(set), s); err != nil {
 		t.Errorf("a key file is read at once: %v", err)
+	}
+}
+
+func TestAFileThatStaysUnusableAcceptsNoCredentials(t *testing.T) {
+	hash, err := bcrypt.GenerateFromPassword([]byte("apple"), bcrypt.MinCost)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, content := range map[string]string{
+		"users": "ann:" + string(hash), "keys": string(newSigner("1").keySet()), "shared": strings.Repeat("0123456789abcdef", 4),
+	} {
+		for _, damage := range []func(string) error{os.Remove, func(path string) error { return os.Truncate(path, 0) }} {
+			dir := t.TempDir()
+			file := filepath.Join(dir, name)
+			restore := func(path string) error { return os.WriteFile(path, []byte(content), 0o600) }
+			synctest.Test(t, func(t *testing.T) {
+				c := testStore(t, filepath.Join(dir, "data"))
+				ctx, cancel := context.WithCancel(t.Context())
+				var running sync.WaitGroup
+				defer running.Wait()
+				defer cancel()
+				running.Go(func() { c.Run(ctx) })
+				isReady := map[string]func() bool{
+					"users":  func() bool { return c.Users(file).Ready() },
+					"keys":   func() bool { return c.Keys(file).Ready() },
+					"shared": func() bool { return c.SharedSecret(file).Ready() },
+				}[name]
+				time.Sleep(fileInterval / 2)
+				for i, step := range []struct {
+					change func(string) error
+					looks  time.Duration
+					want   bool
+				}{{restore, 0, true}, {damage, 1, true}, {restore, 1, true}, {damage, 2, false}, {restore, 1, true}} {
+					if err := step.change(file); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(step.looks * fileInterval)
+					if got := isReady(); got != step.want {
+						t.Errorf("%s, step %d: accepts credentials: %t, want %t", name, i, got, step.want)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestABadLineOfAPasswordFileIsReportedFromTheStart(t *testing.T) {
+	dir := t.TempDir()
+	c, file := testStore(t, filepath.Join(dir, "data")), filepath.Join(dir, "users")
+	if err := os.WriteFile(file, []byte("ann:$1$abcdefgh$cHJi5PXp/ki/ktXzqlk6I1\nbob:clear\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if !c.Users(file).Check(auth.Login{Name: []byte("ann"), Password: []byte("secret")}) {
+		t.Error("the user with a valid line is rejected")
+	}
+	if got := c.Problems(); len(got) != 1 || !strings.Contains(got[0], file) || !strings.Contains(got[0], "line 2") {
+		t.Errorf("got the problems %q, want the file and line 2", got)
 	}
 }
 
