@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/status"
@@ -42,10 +43,20 @@ func newReporter(n *Node) *status.Reporter {
 
 		Caller:          n.calls,
 		FeatureStatus:   n.features.status,
-		FeatureProblems: n.features.problems,
+		FeatureProblems: n.partialFailures,
 		IsDiverted:      n.features.diverts,
 		KnownRegions:    n.knownRegions,
 	}
+}
+
+// partialFailures lists the failures that affect only some requests of routes that are otherwise served.
+func (n *Node) partialFailures() []string {
+	return slices.Concat(
+		n.credentials.Problems(),
+		n.ports.TrustProblems(),
+		n.tableListeners.TrustProblems(),
+		n.features.problems(),
+	)
 }
 
 // Status returns the whole state of this node.

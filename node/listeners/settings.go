@@ -264,6 +264,16 @@ func (l *FromSettings) Reload() (errs []error) {
 	return errs
 }
 
+// TrustProblems returns a message for each listener that rejects clients because it cannot use their CAs.
+func (l *FromSettings) TrustProblems() (all []string) {
+	for _, certificates := range l.certificates {
+		if err := certificates.TrustError(); err != nil {
+			all = append(all, err.Error())
+		}
+	}
+	return all
+}
+
 // CheckCertificates returns the error with which a listener of the settings would fail to load these files.
 func CheckCertificates(files []settings.Certificate, clientCA string) error {
 	_, _, err := new(FromSettings).loadTLS(files, clientCA, nil)

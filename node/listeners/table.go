@@ -330,6 +330,23 @@ func (l *FromTable) Reload() error {
 	return errors.Join(errs...)
 }
 
+// TrustProblems returns a sorted message for each listener that rejects clients because it cannot use their CAs or
+// revocation lists.
+func (l *FromTable) TrustProblems() (all []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for name, open := range l.open {
+		if open.certificates == nil {
+			continue
+		}
+		if err := open.certificates.TrustError(); err != nil {
+			all = append(all, fmt.Sprintf("listener %s: %v", name, err))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
 // addresses returns where the open listeners are, by name.
 func (l *FromTable) addresses() map[string]string {
 	l.mu.Lock()

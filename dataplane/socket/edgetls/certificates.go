@@ -12,8 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/pemfile"
-
 	"github.com/meshgw/meshgw/internal/files"
 )
 
@@ -76,13 +74,12 @@ type Certificates struct {
 	clientCAs ClientCAs
 	automatic Automatic // nil = there are only files
 	pairs     atomic.Pointer[nameIndex]
-	hostPairs atomic.Pointer[map[string][]*tls.Certificate]   // by the keys of hostFiles
-	pools     atomic.Pointer[map[string]*x509.CertPool]       // by file
-	revoked   atomic.Pointer[map[string]*pemfile.Revocations] // by file
+	hostPairs atomic.Pointer[map[string][]*tls.Certificate] // by the keys of hostFiles
+	trust     atomic.Pointer[clientTrust]
 }
 
-// Reload reads the files again. After an error nothing has changed. Open connections are not
-// affected.
+// Reload reads the files again. After an error, the listener keeps presenting its old certificates. The CAs and
+// revocation lists of clients always count as they are now; see TrustError. Open connections are not affected.
 func (c *Certificates) Reload() error {
 	if len(c.files)+len(c.hostFiles) == 0 && c.automatic == nil {
 		return errors.New("no certificate given")
@@ -96,28 +93,18 @@ func (c *Certificates) Reload() error {
 		}
 		pairs[i] = pair.Certificate
 	}
-	pools := map[string]*x509.CertPool{}
-	for _, file := range c.clientCAs.Files() {
-		var err error
-		if pools[file], err = pemfile.Pool(file, c.read); err != nil {
-			errs = append(errs, fmt.Errorf("read CA of clients: %w", err))
-		}
-	}
 	hostPairs, hostErr := c.readHostPairs()
-	revoked, revokedErr := c.readRevocationLists()
-	if err := errors.Join(append(errs, hostErr, revokedErr)...); err != nil {
+	trust := c.readClientTrust()
+	trustErr := trust.err
+	if old := c.trust.Swap(trust); old != nil {
+		trustErr = c.TrustError()
+	}
+	if err := errors.Join(append(errs, hostErr, trustErr)...); err != nil {
 		return err
 	}
 	c.pairs.Store(indexNames(pairs))
 	c.hostPairs.Store(&hostPairs)
-	c.revoked.Store(&revoked)
-	c.pools.Store(&pools)
 	return nil
-}
-
-// poolFor returns the CAs of client certificates for a server name; nil if there are none.
-func (c *Certificates) poolFor(serverName string) *x509.CertPool {
-	return (*c.pools.Load())[c.clientCAs.For(serverName)]
 }
 
 // Leaves returns the certificates without their chains.
