@@ -14,7 +14,7 @@ import (
 )
 
 // Reload reads settings, certificates, keys, admin tokens and the route file again, once Run has read them. If a file
-// cannot be read, the error is logged and returned, and the old content stays in use.
+// cannot be read, the error is logged and returned, and the old content stays in use unless it gives callers access.
 func (n *Node) Reload() error {
 	<-n.opened
 	if n.plane == nil {
@@ -56,7 +56,7 @@ func (n *Node) reloadFiles() []error {
 	check(n.tableListeners.Reload(), "certificates of listeners not reloaded; the old ones stay in use")
 	n.plane.RecheckClientCertificates()
 	check(n.plane.ReloadUpstreamTLS(), "TLS files of upstreams not reloaded; the old ones stay in use")
-	check(n.admin.reloadTokens(&n.self.Config), "admin tokens not reloaded; the old ones stay valid")
+	check(n.admin.reloadTokens(&n.self.Config), "only the valid lines of the admin tokens file give access")
 	check(n.meshTLS.Reload(), "mesh certificates not reloaded; the old ones stay in use")
 	if err := n.mesh.ReloadKeys(); err != nil {
 		check(keyring.FileError{Err: err}, "keyring not reloaded; the old keys stay in use")

@@ -48,14 +48,17 @@ func (p *adminPort) serve(ctx context.Context, n *Node) error {
 	return server.Serve(ctx, n.ports.Admin)
 }
 
-// reloadTokens reads the file with the tokens again.
+// reloadTokens reads the file with the tokens again. Even after an error, a token that the file no longer has is invalid.
 func (p *adminPort) reloadTokens(cfg *settings.Config) error {
-	if info, err := os.Stat(cfg.AdminTokensFile); err == nil && !info.Mode().IsRegular() {
+	if cfg.AdminTokensFile == "" {
+		return nil
+	}
+	if info, err := os.Stat(cfg.AdminTokensFile); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
 		return nil // a pipe, which can be read only once
 	}
 	tokens, err := readAdminTokens(cfg)
-	if err != nil || len(tokens) == 0 {
-		return err
+	if len(tokens) == 0 {
+		tokens = admin.NoCallers()
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -63,7 +66,7 @@ func (p *adminPort) reloadTokens(cfg *settings.Config) error {
 	if p.server != nil {
 		p.server.SetTokens(tokens)
 	}
-	return nil
+	return err
 }
 
 // readAdminTokens reads the tokens that the admin API accepts.

@@ -22,8 +22,9 @@ func reloadCommand() *cobra.Command {
 		Use:   "reload",
 		Short: "Reload a node's settings, certificates, keys, admin tokens and route file",
 		Long: `reload has the same effect as SIGHUP, but waits for the result. If a file is invalid or cannot
-be read, the node keeps using the previous content, and reload prints the error and exits
-with 1. reload also lists the changed settings that need a restart. Open connections stay open.
+be read, reload prints the error and exits with 1. The node keeps using the previous content,
+except that unusable admin tokens, client CAs and revocation lists admit no one.
+reload also lists the changed settings that need a restart. Open connections stay open.
 If the node writes its access log to a file, it reopens that file.`,
 		Example: "  meshgw reload\n  kubectl exec meshgw-0 -- meshgw reload",
 		Args:    cli.NoArgs,

@@ -30,9 +30,12 @@ func (s *Server) nodeCalls() []admincalls.Call {
 			Needs: datastate.Any,
 			About: "Make this node read its settings, certificates, keys, admin tokens and route file again. " +
 				"`restart_for` in the status lists the changed settings that need a restart.",
-			Result:   api.Node{},
-			Statuses: admincalls.Statuses{422: "A file is unreadable or invalid. Its previous content stays in use."},
-			Handle:   s.changeNode(s.reload),
+			Result: api.Node{},
+			Statuses: admincalls.Statuses{
+				422: "A file is unreadable or invalid. Its previous content stays in use, " +
+					"except for admin tokens, client CAs and revocation lists.",
+			},
+			Handle: s.changeNode(s.reload),
 		},
 		{
 			Pattern: "POST /v1/weight", ID: "setWeight", Roles: admincalls.Write,

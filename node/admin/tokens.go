@@ -48,6 +48,9 @@ type Token struct {
 // Tokens lists all callers with access.
 type Tokens []Token
 
+// NoCallers returns Tokens that accept no caller. Unlike an empty list, they keep the API closed to programs on this machine.
+func NoCallers() Tokens { return Tokens{{}} } // no text has a zero hash
+
 // ReadTokens reads a tokens file. See ParseTokens.
 func ReadTokens(path string, getenv func(string) string) (Tokens, error) {
 	data, err := os.ReadFile(path)
@@ -64,7 +67,7 @@ func ReadTokens(path string, getenv func(string) string) (Tokens, error) {
 // ParseTokens parses lines of the form NAME ROLE TOKEN. It skips empty lines and lines
 // that start with #. TOKEN can be ${VARIABLE} for an environment variable, or san:NAME
 // for client certificates with this name. The error lists all invalid lines, but no
-// tokens.
+// tokens. Despite an error, the result has the callers whose only line is valid.
 func ParseTokens(path string, data []byte, getenv func(string) string) (Tokens, error) {
 	text, err := textfile.Decode(data)
 	if at, ok := errors.AsType[*textfile.Error](err); ok {
@@ -82,27 +85,30 @@ func ParseTokens(path string, data []byte, getenv func(string) string) (Tokens, 
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		switch f := strings.Fields(line); {
+		f := strings.Fields(line)
+		isRepeated := names[f[0]]
+		names[f[0]] = true
+		if isRepeated {
+			tokens = slices.DeleteFunc(tokens, func(t Token) bool { return t.Name == f[0] })
+		}
+		switch {
 		case len(f) != 3:
 			errs = append(errs, fmt.Errorf("%s:%d: a line must be NAME ROLE TOKEN", path, n))
 		case !slices.Contains([]string{RoleRead, RoleWrite, RoleSource, RolePurge, RoleTenants}, f[1]):
 			const format = "%s:%d: %s: the role must be read, write, source, purge or tenants"
 			errs = append(errs, fmt.Errorf(format, path, n, f[0]))
-		case names[f[0]]:
+		case isRepeated:
 			errs = append(errs, fmt.Errorf("%s:%d: %s: duplicate name", path, n, f[0]))
 		default:
-			names[f[0]] = true
 			t, err := newToken(f[0], f[1], f[2], getenv)
 			if err != nil {
 				errs = append(errs, fmt.Errorf("%s:%d: %s: %w", path, n, f[0], err))
+				continue
 			}
 			tokens = append(tokens, t)
 		}
 	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, err
-	}
-	return tokens, nil
+	return tokens, errors.Join(errs...)
 }
 
 // newToken parses the third column of a line.

@@ -62,7 +62,7 @@ func FuzzParseTokens(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		tokens, err := admin.ParseTokens("t", data, os.Getenv)
 		for _, token := range tokens {
-			if err != nil || token.Name == "" || !slices.Contains([]string{admin.RoleRead, admin.RoleWrite, admin.RoleSource, admin.RolePurge}, token.Role) {
+			if token.Name == "" || !slices.Contains([]string{admin.RoleRead, admin.RoleWrite, admin.RoleSource, admin.RolePurge}, token.Role) {
 				t.Errorf("%q: %+v, %v", data, token, err)
 			}
 		}

@@ -224,7 +224,7 @@ func (r Survey) reloadErrors() (all []api.Finding) {
 		for _, why := range a.Unfinished.Unread {
 			all = append(all, api.Finding{
 				Code:  "reload_failed",
-				What:  fmt.Sprintf("%s could not reload a file and keeps using its previous content: %s", a.Node, why),
+				What:  fmt.Sprintf("%s could not reload a file: %s", a.Node, why),
 				Nodes: []string{a.Node},
 				Next:  onNode(a.Node, reloadFiles) + ", after you have corrected it",
 			})

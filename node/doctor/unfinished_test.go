@@ -26,7 +26,7 @@ func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
 		"drained a moment ago": {func(r *doctor.Survey) { r.Answers[1].Unfinished.DrainedSince = ago(time.Minute) }, "", "", ""},
 		"a certificate that could not be read": {
 			func(r *doctor.Survey) { r.Answers[2].Unfinished.Unread = []string{"tls.pem: no certificate in it"} },
-			"certificates", "us-1 could not reload a file and keeps using its previous content: tls.pem: no certificate in it", "meshgw reload # on us-1, after you have corrected it",
+			"certificates", "us-1 could not reload a file: tls.pem: no certificate in it", "meshgw reload # on us-1, after you have corrected it",
 		},
 		"settings that wait for a restart": {
 			func(r *doctor.Survey) { r.Answers[2].Unfinished.RestartFor = []string{"listen.http", "node.zone"} },
