@@ -163,8 +163,8 @@ type Route struct {
 	Precedence *int `json:"precedence,omitempty"`
 
 	// Buffers a request body of unknown length up to this size, so that the upstream gets a Content-Length. A larger
-	// body is streamed, and so is a body for which the memory budget has no room. gRPC calls and upgrades are never
-	// buffered.
+	// body is streamed. A request whose body does not fit into the memory budget gets 503. gRPC calls and upgrades are
+	// never buffered.
 	// Allowed: up to `1GiB`.
 	// Default: `0`, which streams every body.
 	BufferBody Bytes `json:"buffer_body,omitempty"`

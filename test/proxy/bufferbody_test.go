@@ -1,13 +1,16 @@
 package proxy_test
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -53,12 +56,31 @@ func TestABufferedBodyArrivesWithItsLength(t *testing.T) {
 	}
 }
 
-func TestABodyIsStreamedIfTheBudgetHasNoRoomForIt(t *testing.T) {
+func TestABodyIsRefusedIfTheBudgetHasNoRoomForIt(t *testing.T) {
 	t.Parallel()
-	g := startBuffering(t, dataplane.Config{MemoryBudget: 4 << 20}, "buffer_body: 8MiB", reportsLength)
-	if got, sum := postChunked(t, g, 6<<20); got.Body != fmt.Sprint(-1, sum) {
-		t.Errorf("got %d %q, want the whole body without a length", got.Status, got.Body)
+	g := startBuffering(t, dataplane.Config{MemoryBudget: 4 << 20}, "buffer_body: 8MiB", func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength < 0 {
+			t.Error("the service got a body without its length")
+		}
+		reportsLength(w, r)
+	})
+	const size = 2<<20 + 1 // optional memory ends at half of the budget
+	if got, sum := postChunked(t, g, size); got.Body != fmt.Sprint(size, sum) {
+		t.Errorf("got %d %q, want the whole body with its length", got.Status, got.Body)
 	}
+	conn, err := net.Dial("tcp", strings.TrimPrefix(g.URL, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var sending sync.WaitGroup
+	sending.Go(func() { // the response arrives before the body has been sent
+		fmt.Fprintf(conn, "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", 6<<20, make([]byte, 6<<20))
+	})
+	if line, err := bufio.NewReader(conn).ReadString('\n'); !strings.HasPrefix(line, "HTTP/1.1 503") {
+		t.Errorf("got %q and %v, want 503", line, err)
+	}
+	conn.Close()
+	sending.Wait()
 	poll.True(t, func() bool {
 		used, _ := g.Server.Memory()
 		return used < 1<<20

@@ -26,21 +26,25 @@ func needsLength(x *exchange.Exchange) bool {
 		x.Upgrade == nil
 }
 
-// bufferBody reads a body of unknown length, so that the endpoint gets a Content-Length. If the body exceeds buffer_body
-// or the memory budget, the endpoint gets what was read and then the rest, as a stream.
+// bufferBody reads a body of unknown length, so that the endpoint gets a Content-Length. If the body exceeds buffer_body,
+// the endpoint gets what was read and then the rest, as a stream. If memory runs out first, the request is rejected,
+// because the endpoint might read a stream as an empty body.
 func bufferBody(x *exchange.Exchange) *problem.Error {
 	began := time.Now()
 	limit := x.Route.BufferBody
 	if x.Route.MaxBody > 0 {
 		limit = min(limit, x.Route.MaxBody)
 	}
-	body := &bufferedBody{x: x, rest: x.Body}
+	body := &bufferedBody{x: x, rest: x.Body, isRequired: true}
 	size, err := body.fill(limit + 1)
 	x.BodyWait += time.Since(began)
 	switch {
 	case x.Route.MaxBody > 0 && size > x.Route.MaxBody:
 		x.Result.BytesIn = size
 		return new(problem.BodyTooLarge())
+	case err == nil && size <= limit:
+		x.Result.BytesIn = size
+		return new(exchange.OutOfMemory())
 	case err == nil:
 		x.Body = body
 	case !errors.Is(err, io.EOF):
