@@ -19,6 +19,7 @@ import (
 type Auth struct {
 	Methods          []AuthMethod    // one of them must accept; none = no authentication
 	NeedsAll         bool            // all of them must
+	AsksService      bool            // one of them is forward
 	CopiedHeaders    []string        // headers that only auth services may set
 	MissingChallenge []message.Field // challenges if there are no credentials
 	InvalidChallenge []message.Field // challenges if the credentials are wrong
@@ -70,6 +71,7 @@ func (b *AuthBuilder) build(r *routetable.CompiledRoute, p *Table) (*Auth, error
 		a.MissingChallenge = m.addChallenge(a.MissingChallenge, false)
 		a.InvalidChallenge = m.addChallenge(a.InvalidChallenge, true)
 		if m.Forward != nil {
+			a.AsksService = true
 			a.CopiedHeaders = append(a.CopiedHeaders, m.Forward.CopyHeaders...)
 		}
 	}

@@ -62,6 +62,13 @@ func (an *Authentication) checkMethods(x *exchange.Exchange, access *Access) (ad
 		an.tenantFromCert(x)
 		return 0, true
 	}
+	if a.AsksService {
+		// The auth service might check one value, and the upstream use another.
+		if _, count := message.Named(x.Fields, "authorization"); count > 1 {
+			x.Result.Problem = problem.Invalid(400, "The request has more than one Authorization header.")
+			return 0, false
+		}
+	}
 	needsOneTenant := a.NeedsAll && x.Route.Spec.HasTenantClaim()
 	if needsOneTenant {
 		x.Tenant = nil // the header of a trusted proxy is no credential

@@ -163,3 +163,17 @@ func annWithPassword(t *testing.T, password string) *auth.Users {
 	users.Set(passwords, [32]byte{})
 	return users
 }
+
+func TestAnAuthServiceIsNotAskedAboutSeveralAuthorizationHeaders(t *testing.T) {
+	t.Parallel()
+	p := startPairs(t, allMethods(t))
+	for _, target := range []string{"/any/forward/key", "/any/key/forward", "/all/key/forward"} {
+		headers := []string{"X-Session: open", "X-Api-Key: first-key", "Authorization: Bearer checked"}
+		if got := p.Get(target, headers...); got.Status != http.StatusOK {
+			t.Errorf("%s with one header: got %d %s, want 200", target, got.Status, got.Body)
+		}
+		if got := p.Get(target, append(headers, "Authorization: Bearer forged")...); got.Status != http.StatusBadRequest {
+			t.Errorf("%s with two headers: got %d %s, want 400", target, got.Status, got.Body)
+		}
+	}
+}
