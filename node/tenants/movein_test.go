@@ -35,7 +35,7 @@ consumers:
 
 func TestCustomersFromACSVFileKeepTheirRoutesAndRates(t *testing.T) {
 	p := startPlatform(t, 2)
-	p.save("customers.csv", "customer_id,API Key,plan\n"+customerLines("c%[1]d,key-%[1]d,%[2]s\n"))
+	p.save("customers.csv", "customer_id,API Key,plan\n"+customerLines("c%[1]d,key-of-customer-%[1]d,%[2]s\n"))
 	p.run("tenants", "tenant import customers.csv --wait all")
 	p.wantTiers()
 }
@@ -43,11 +43,11 @@ func TestCustomersFromACSVFileKeepTheirRoutesAndRates(t *testing.T) {
 func TestKeysFromASecondCSVFileWorkDespiteTheirDates(t *testing.T) {
 	p := startPlatform(t, 1)
 	p.save("customers.csv", "tenant,plan\nacme,free\n")
-	p.save("keys.csv", "tenant,key,created_at\nacme,first-key,2020-03-01\n")
-	p.save("more.csv", "tenant,key,created_at\nacme,second-key,2020-03-01\n")
+	p.save("keys.csv", "tenant,key,created_at\nacme,first-key-of-acme,2020-03-01\n")
+	p.save("more.csv", "tenant,key,created_at\nacme,second-key-of-acme,2020-03-01\n")
 	p.run("tenants", "tenant import customers.csv")
 	p.run("tenants", "tenant import keys.csv", "1 new key")
-	p.wantQuota("first-key", tiers[0].quota)
+	p.wantQuota("first-key-of-acme", tiers[0].quota)
 	p.run("tenants", "tenant import more.csv", "0 new keys", "--column created=")
 	p.run("tenants", "tenant import more.csv --column created=", "1 new key")
 }
@@ -55,7 +55,7 @@ func TestKeysFromASecondCSVFileWorkDespiteTheirDates(t *testing.T) {
 func TestCustomersFromADeckFileKeepTheirRoutesAndRates(t *testing.T) {
 	const consumer = `
   - username: c%[1]d
-    keyauth_credentials: [{key: key-%[1]d}]
+    keyauth_credentials: [{key: key-of-customer-%[1]d}]
     groups: [{name: %[2]s}]
     acls: [{group: %[2]s}]`
 	p := startPlatform(t, 2)
@@ -87,7 +87,7 @@ func (p *platform) wantTiers() {
 	p.t.Helper()
 	for n := range customerCount() {
 		tier := tiers[n%len(tiers)]
-		key := fmt.Sprint("key-", n)
+		key := fmt.Sprint("key-of-customer-", n)
 		if got := p.ask("/export", key); !strings.HasPrefix(got, fmt.Sprint(tier.exportStatus)) {
 			p.t.Errorf("GET /export: got %q, want %d", got, tier.exportStatus)
 		}

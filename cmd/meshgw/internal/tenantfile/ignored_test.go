@@ -10,7 +10,7 @@ import (
 
 func TestAWordThatDisablesARowCountsUnderAnyHeader(t *testing.T) {
 	for header, word := range map[string]string{"billing_status": "cancelled", "Stripe": "CANCELED", "notes": "Expired."} {
-		text := fmt.Sprintf("tenant,key,%s\non,k1,active\noff,k2,%s\n", header, word)
+		text := fmt.Sprintf("tenant,key,%s\non,key-of-a-test1,active\noff,key-of-a-test2,%s\n", header, word)
 		_, err := tenantfile.Read([]byte(text), tenantfile.Options{})
 		if got := fmt.Sprint(err); !strings.HasPrefix(got, "row 3: tenant off: "+header+": this may take access away") {
 			t.Errorf("%s: got the error %s", header, got)
@@ -24,14 +24,14 @@ func TestAWordThatDisablesARowCountsUnderAnyHeader(t *testing.T) {
 
 func TestAnIgnoredCellIsRejectedOnlyIfItsRowWouldGetAccess(t *testing.T) {
 	for text, want := range map[string]string{
-		"tenant,key,company\na,k,Closed Loop Ltd\n":            "",
-		"tenant,key,mfa_enabled,access\na,k,false,read\n":      "",
-		"tenant,key,suspended,billing\na,k,true,cancelled\n":   "",
-		"tenant,key,revoked,billing\na,k,true,cancelled\n":     "",
-		"tenant,key,suspended,billing\na,k,false,cancelled\n":  "billing: this may take access away",
-		"tenant,key,suspended,key_comment\na,k,true,revoked\n": "key_comment: this may take access away",
-		"tenant,plan,billing\na,pro,cancelled\n":               "billing: this may take access away",
-		"tenant,,key\na,cancelled,k\n":                         "column 2: this may take access away",
+		"tenant,key,company\na,key-of-a-test,Closed Loop Ltd\n":            "",
+		"tenant,key,mfa_enabled,access\na,key-of-a-test,false,read\n":      "",
+		"tenant,key,suspended,billing\na,key-of-a-test,true,cancelled\n":   "",
+		"tenant,key,revoked,billing\na,key-of-a-test,true,cancelled\n":     "",
+		"tenant,key,suspended,billing\na,key-of-a-test,false,cancelled\n":  "billing: this may take access away",
+		"tenant,key,suspended,key_comment\na,key-of-a-test,true,revoked\n": "key_comment: this may take access away",
+		"tenant,plan,billing\na,pro,cancelled\n":                           "billing: this may take access away",
+		"tenant,,key\na,cancelled,key-of-a-test\n":                         "column 2: this may take access away",
 	} {
 		_, err := tenantfile.Read([]byte(text), tenantfile.Options{})
 		if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
@@ -50,7 +50,7 @@ func TestACancellationInABillingColumnIsNotIgnored(t *testing.T) {
 		{"is_membership_active", "yes", "no"},
 		{"has_access", "true", "false"},
 	} {
-		text := fmt.Sprintf("tenant,key,billing_state,%s\non,k1,CA,%s\noff,k2,NY,%s\n", c.header, c.paying, c.gone)
+		text := fmt.Sprintf("tenant,key,billing_state,%s\non,key-of-a-test1,CA,%s\noff,key-of-a-test2,NY,%s\n", c.header, c.paying, c.gone)
 		_, err := tenantfile.Read([]byte(text), tenantfile.Options{})
 		if got := fmt.Sprint(err); !strings.HasPrefix(got, "row 3: tenant off: "+c.header+": this may take access away") {
 			t.Errorf("%s: got the error %s", c.header, got)
@@ -63,7 +63,7 @@ func TestACancellationInABillingColumnIsNotIgnored(t *testing.T) {
 }
 
 func TestColumnsNamedCellAndRegionsCanBeIgnored(t *testing.T) {
-	const text = "tenant,key,cell,regions\nacme,k,+1 555 0100,EMEA\n"
+	const text = "tenant,key,cell,regions\nacme,key-of-a-test,+1 555 0100,EMEA\n"
 	file := read(t, text, tenantfile.Options{Columns: map[string]string{"cell": "", "regions": ""}})
 	if got := content(file).Tenants[0]; got.Cell != "" || len(got.Regions) > 0 {
 		t.Errorf("got %+v, want no cell and no regions", got)

@@ -58,15 +58,19 @@ func parseHash(text string) (string, error) {
 
 var roundedNumber = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$`)
 
+// plainKey excludes what exports have in place of a key, such as a masked key or "unknown". Anyone could guess such a text.
+var plainKey = regexp.MustCompile(`^[\w.~+/=-]{12,}$`)
+
 // hashKey returns the hash of a plain key. The error does not quote the key.
 func hashKey(key string) (string, error) {
 	switch {
 	case roundedNumber.MatchString(key):
 		return "", errors.New("a spreadsheet has rounded this key like a number: export the column as text")
-	case strings.Contains(key, "***"):
-		return "", errors.New("the key is masked with asterisks: export the whole key or its SHA-256")
-	case strings.ContainsFunc(key, func(r rune) bool { return r < ' ' || r > '~' }):
-		return "", errors.New("the key has a character that is not printable ASCII: if that is right, give its SHA-256")
+	case !plainKey.MatchString(key):
+		return "", errors.New(
+			"expected a whole key, with at least 12 characters that are letters, digits or -_.~+/=: " +
+				"if this key is right, give its SHA-256 instead",
+		)
 	}
 	sum := sha256.Sum256([]byte(key))
 	return hex.EncodeToString(sum[:]), nil
