@@ -49,6 +49,9 @@ type routeFile struct {
 	sum         string       // the checksum of the content that is being applied
 	lookedAt    string       // the table and the file that findDeleted has seen
 
+	writers   *writers // nil until the files are watched
+	unmatched []string // the include patterns without a file, as last read
+
 	warnedOfTrial string // the sum of the content whose trial's warnings were logged
 
 	mu         sync.Mutex // guards the fields below
@@ -250,7 +253,7 @@ func (f *routeFile) hasShrunk() bool {
 
 // applyIfChanged applies the changes since the file was last applied.
 func (f *routeFile) applyIfChanged() error {
-	read, err := f.read()
+	read, err := f.readFinished()
 	if err == nil {
 		err = f.recordPromoted()
 	}

@@ -29,13 +29,19 @@ func (f *routeFile) watch(ctx context.Context) {
 	if f.isAwaitingMesh() && !f.waitForMeshTable(ctx) {
 		return
 	}
+	var err error
+	if f.writers, err = watchWriters(); err != nil {
+		f.log.Warn().Err(err).Str("file", f.path).
+			Msg("could not watch for programs that write the route file; replace the file only by renaming another file")
+	}
+	defer f.writers.close()
 	synced := hooks.MemberSynced
 	var asked chan<- error
 	look := time.NewTicker(lookInterval)
 	defer look.Stop()
 	for {
 		// The files are watched before they are read, so that no change is missed.
-		w := watchFiles(append(f.paths, f.path))
+		w := watchFiles(f.watchedPaths())
 		err := f.applyIfChanged()
 		if f.isAwaitingMesh() && errors.Is(err, replica.ErrStale) {
 			f.acceptMeshTable()
@@ -57,8 +63,10 @@ func (f *routeFile) watch(ctx context.Context) {
 				synced = nil
 				f.reapplyLost()
 			case asked = <-f.recheck:
+				f.writers.forget()
 			case <-look.C:
-				due = w.isDue()
+				f.writers.readEvents() // writes to other files in the directory could fill the kernel's queue
+				due = w.isDue() || (errors.Is(err, errBeingWritten) && f.writers.unfinished(f.watchedPaths()) == "")
 				if due {
 					w.waitQuiet(ctx, f.hasShrunk)
 				}
