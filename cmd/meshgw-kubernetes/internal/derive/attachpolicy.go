@@ -104,7 +104,35 @@ func (b *builder) policyFor(at target, r *route, users ...*ourGateway) *ourPolic
 // routePolicies are the policies of a route at one listener.
 type routePolicies struct {
 	nearest *ourPolicy // applies as a whole; nil if there is no policy
-	auth    *ourPolicy // the policy whose authentication the route inherits, or nil
+
+	// The route takes each guard from the nearest policy that sets it. These are nil if there is no such policy.
+	auth, tenants, allow, deny *ourPolicy
+}
+
+// all returns the policies that the route depends on. A policy may appear more than once.
+func (ps routePolicies) all() []*ourPolicy {
+	all := []*ourPolicy{ps.nearest, ps.auth, ps.tenants, ps.allow, ps.deny}
+	return slices.DeleteFunc(all, func(p *ourPolicy) bool { return p == nil })
+}
+
+// isInvalid reports whether the route depends on an invalid policy.
+func (ps routePolicies) isInvalid() bool {
+	return slices.ContainsFunc(ps.all(), func(p *ourPolicy) bool { return p.problem != nil })
+}
+
+// takeGuards takes the guards of p that no nearer policy has set. An unreadable policy may have any guard.
+func (ps *routePolicies) takeGuards(p *ourPolicy, isHTTP bool) {
+	take := func(source **ourPolicy, isSet bool) {
+		if *source == nil && (isSet || p.isUnreadable) {
+			*source = p
+		}
+	}
+	take(&ps.allow, p.route.Allow != nil)
+	take(&ps.deny, p.route.Deny != nil)
+	if isHTTP && ps.auth == nil { // the tenants of a farther policy belong to the authentication that was replaced
+		take(&ps.tenants, p.route.Tenants != nil)
+		take(&ps.auth, p.hasAuth)
+	}
 }
 
 // policiesAt returns the policies of a route at a listener, and reports their problems in the route's status.
@@ -123,11 +151,16 @@ func (b *builder) policiesAt(r *route, l *listener) routePolicies {
 		return routePolicies{}
 	}
 	out := routePolicies{nearest: all[0]}
-	if !r.isTCP() && len(out.nearest.route.Auth) == 0 && out.nearest.problem == nil {
-		out.auth = inheritedAuth(r, l.gateway, all)
+	for i, p := range all {
+		if i == 0 || valueOr(p.Spec.InheritAuth, true) {
+			out.takeGuards(p, !r.isTCP())
+		}
 	}
-	for _, p := range []*ourPolicy{out.nearest, out.auth} {
-		if p != nil && p.problem != nil {
+	if !r.isTCP() && out.auth == nil && !out.isInvalid() {
+		reportLostAuth(r, l.gateway, all)
+	}
+	for _, p := range out.all() {
+		if p.problem != nil {
 			r.warn(l.gateway, policyApplied, problem{
 				p.problem.reason,
 				fmt.Sprintf("all clients are rejected, because Policy %s is invalid: %s", key(p), p.problem.message),
@@ -137,20 +170,14 @@ func (b *builder) policiesAt(r *route, l *listener) routePolicies {
 	return out
 }
 
-// inheritedAuth returns the policy whose authentication a route keeps although its nearest policy, all[0], has none. If the
-// route loses an authentication instead, inheritedAuth returns nil and reports the loss.
-func inheritedAuth(r *route, g *ourGateway, all []*ourPolicy) *ourPolicy {
+// reportLostAuth reports the policies whose authentication a route lacks, because its nearest policy, all[0], has none.
+func reportLostAuth(r *route, g *ourGateway, all []*ourPolicy) {
 	for _, p := range all[1:] {
-		if p.Spec.InheritAuth && (p.problem != nil || len(p.route.Auth) > 0) {
-			return p
-		}
-	}
-	for _, p := range all[1:] {
-		if len(p.route.Auth) == 0 {
+		if !p.hasAuth {
 			continue
 		}
 		why := fmt.Sprintf(
-			"%s %s has no authentication, because Policy %s replaces Policy %s, which does not set inheritAuth",
+			"%s %s has no authentication, because Policy %s replaces Policy %s, which sets inheritAuth: false",
 			r.kind,
 			key(r),
 			key(all[0]),
@@ -160,24 +187,34 @@ func inheritedAuth(r *route, g *ourGateway, all []*ourPolicy) *ourPolicy {
 		all[0].open[g] = append(all[0].open[g], why)
 		p.open[g] = append(p.open[g], why)
 	}
-	return nil
 }
 
-// applyTo applies the policies to an HTTP route.
+// applyTo applies the policies to an HTTP route. If a policy is invalid, all requests get an error, because that policy
+// may be what protects the route.
 func (ps routePolicies) applyTo(r *routetable.Route, plan *Plan) {
+	if ps.isInvalid() {
+		*r = Failing(r)
+		return
+	}
 	if ps.nearest != nil {
 		ps.nearest.applyTo(r, plan)
 	}
-	switch from := ps.auth; {
-	case from == nil:
-	case from.problem != nil:
-		*r = Failing(r)
-	default:
-		r.Auth = from.route.Auth
-		r.Satisfy = from.route.Satisfy
-		if r.Tenants == nil {
-			r.Tenants = from.route.Tenants
-		}
-		from.addSecrets(plan)
+	ps.restrictAddresses(r)
+	if ps.auth != nil {
+		r.Auth = ps.auth.route.Auth
+		r.Satisfy = ps.auth.route.Satisfy
+		ps.auth.addSecrets(plan)
+	}
+	if ps.tenants != nil {
+		r.Tenants = ps.tenants.route.Tenants
+	}
+}
+
+func (ps routePolicies) restrictAddresses(r *routetable.Route) {
+	if ps.allow != nil {
+		r.Allow = ps.allow.route.Allow
+	}
+	if ps.deny != nil {
+		r.Deny = ps.deny.route.Deny
 	}
 }

@@ -69,6 +69,33 @@ func TestARouteKeepsTheAuthenticationOfItsGateway(t *testing.T) {
 			gateway: password + ", inheritAuth: true", route: `route: {cache: {}}`,
 			isRight: func(r *routetable.Route) bool { return len(r.Auth) == 1 && r.Auth[0].Basic != nil && r.Cache != nil },
 		},
+		"inherited by default": {
+			gateway: `route: {auth: [{basic: {secret: {name: users}}}], allow: {cidrs: [10.0.0.0/8]}, deny: {cidrs: [10.0.0.1]}}`,
+			route:   `route: {cache: {}}`,
+			isRight: func(r *routetable.Route) bool {
+				return len(r.Auth) == 1 && r.Allow != nil && r.Deny != nil && r.Cache != nil
+			},
+		},
+		"each guard replaced separately": {
+			gateway: `route: {auth: [{basic: {secret: {name: users}}}], allow: {cidrs: [10.0.0.0/8]}, deny: {cidrs: [10.0.0.1]}}`,
+			route:   `route: {auth: [{mtls: {}}], allow: {cidrs: [192.0.2.0/24]}}`,
+			isRight: func(r *routetable.Route) bool {
+				return r.Auth[0].MTLS != nil && r.Allow.CIDRs[0] == "192.0.2.0/24" && r.Deny != nil
+			},
+		},
+		"addresses not inherited": {
+			gateway: `route: {allow: {cidrs: [10.0.0.0/8]}}, inheritAuth: false`, route: `route: {cache: {}}`,
+			isRight: func(r *routetable.Route) bool { return r.Allow == nil && r.Split != nil },
+		},
+		"an invalid allow list": {
+			gateway: `route: {allow: {cidrs: [office]}}`, route: password,
+			isRight: func(r *routetable.Route) bool { return r.Split == nil && r.Respond.Status == 500 },
+			ofRoute: "Policy shop/all is invalid",
+		},
+		"an invalid Policy whose guards are all replaced": {
+			gateway: strings.Replace(password, "users", "missing", 1), route: password,
+			isRight: func(r *routetable.Route) bool { return r.Split != nil && len(r.Auth) == 1 },
+		},
 		"replaced by its own": {
 			gateway: password + ", inheritAuth: true", route: `route: {auth: [{mtls: {}}]}`,
 			isRight: func(r *routetable.Route) bool { return len(r.Auth) == 1 && r.Auth[0].MTLS != nil },
@@ -79,7 +106,7 @@ func TestARouteKeepsTheAuthenticationOfItsGateway(t *testing.T) {
 			ofRoute: "Policy shop/all is invalid",
 		},
 		"not inherited": {
-			gateway: password, route: `route: {cache: {}}`,
+			gateway: password + ", inheritAuth: false", route: `route: {cache: {}}`,
 			isRight: func(r *routetable.Route) bool { return r.Auth == nil },
 			ofRoute: "False AuthReplaced", ofPolicies: "False AuthReplaced: HTTPRoute shop/cart has no authentication",
 		},
@@ -111,4 +138,29 @@ func TestAPolicyThatLosesOneTargetStillAppliesToTheOthers(t *testing.T) {
 	wantCondition(t, plan, "cart", policyApplied, "Policy shop/second does not apply, because Policy shop/first has the same target")
 	wantCondition(t, plan, "other", policyApplied, "Policy shop/pods does not apply to Service shop/cart")
 	wantCondition(t, plan, "cart", "Accepted", "True")
+}
+
+func TestATCPRouteKeepsTheAllowListOfItsGateway(t *testing.T) {
+	t.Parallel()
+	c := streams(t, `{name: db, port: 5432, protocol: TCP}`)
+	c.Policies = []policy.Policy{
+		policyFor(t, "all", "Gateway", "web", `route: {allow: {cidrs: [10.0.0.0/8]}}`),
+		policyFor(t, "one", "TCPRoute", "db", `route: {limits: [{concurrency: 20}]}`),
+	}
+	if r := from(t, c).Table.Routes[0]; r.Allow == nil || r.Deny != nil || len(r.Limits) != 1 {
+		t.Errorf("got %+v", r)
+	}
+}
+
+func TestTenantsAreInheritedOnlyWithTheAuthentication(t *testing.T) {
+	t.Parallel()
+	for own, want := range map[string][]string{"cache: {}": {"staff"}, "tenants: [admins]": {"admins"}, "auth: [{mtls: {}}]": nil} {
+		c := shopWithUsers(t,
+			policyFor(t, "all", "Gateway", "web", `route: {auth: [{api_key: {}}], tenants: [staff]}`),
+			policyFor(t, "one", "HTTPRoute", "cart", "route: {"+own+"}"))
+		plan := derive.From(c, derive.Settings{Controller: "meshgw.github.io/gateway", Region: "eu", Namespace: "meshgw"})
+		if got := plan.Table.Routes[0].Tenants; !slices.Equal(got, want) {
+			t.Errorf("%s: got the tenants %v, want %v", own, got, want)
+		}
+	}
 }

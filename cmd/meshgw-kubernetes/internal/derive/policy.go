@@ -33,6 +33,9 @@ type ourPolicy struct {
 	gateways map[*ourGateway]bool // the Gateways whose requests it affects
 	// open has the routes that have lost their authentication because of this Policy, or despite it.
 	open map[*ourGateway][]string
+
+	hasAuth      bool // spec.route has auth, even if that is invalid
+	isUnreadable bool // spec.route could not be decoded
 }
 
 // routePart is the route section of a Policy. Unlike in a route file, limits are defined inline, and Services and Secrets
@@ -89,8 +92,10 @@ func invalid(field string, err error) *problem {
 func (b *builder) readRoute(p *ourPolicy) *problem {
 	var part routePart
 	if err := read(p.Spec.Route, &part); err != nil {
+		p.isUnreadable = true
 		return invalid("spec.route", err)
 	}
+	p.hasAuth = len(part.Auth) > 0
 	p.route = part.Route
 	p.route.Name = "policy"
 	p.route.Limits = nil
@@ -281,19 +286,9 @@ func validate(field string, o routetable.Object) *problem {
 	}
 }
 
-// applyTo applies the policy's settings to a route. The route's own settings take precedence. If the policy is invalid, all
-// requests get an error, because the policy may be what protects the route.
+// applyTo applies a valid policy's settings to a route, except for the guards. The route's own settings take precedence.
 func (p *ourPolicy) applyTo(r *routetable.Route, plan *Plan) {
-	if p.problem != nil {
-		*r = Failing(r)
-		return
-	}
-	r.Allow = p.route.Allow
-	r.Deny = p.route.Deny
-	r.Auth = p.route.Auth
-	r.Tenants = p.route.Tenants
 	r.Limits = p.route.Limits
-	r.Satisfy = p.route.Satisfy
 	r.Compress = p.route.Compress
 	r.EncodedSlashes = p.route.EncodedSlashes
 	r.ErrorPages = p.route.ErrorPages
@@ -312,7 +307,6 @@ func (p *ourPolicy) applyTo(r *routetable.Route, plan *Plan) {
 		r.Retries = p.route.Retries
 	}
 	p.addLimits(plan)
-	p.addSecrets(plan)
 }
 
 func (p *ourPolicy) addSecrets(plan *Plan) {

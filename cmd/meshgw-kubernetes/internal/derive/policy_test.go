@@ -38,7 +38,7 @@ func TestTheNearestPolicyHolds(t *testing.T) {
 	c.Policies[2].CreationTimestamp = metav1.NewTime(time.Unix(1, 0))
 	plan := from(t, c)
 	one, all := plan.Table.Routes[0], plan.Table.Routes[1]
-	if !slices.Equal(one.Limits, []string{"eu.policy.shop.one.0", "eu.policy.shop.one.1"}) || one.Allow != nil || one.Timeouts == nil || one.Upgrade != "" {
+	if !slices.Equal(one.Limits, []string{"eu.policy.shop.one.0", "eu.policy.shop.one.1"}) || one.Allow == nil || one.Timeouts == nil || one.Upgrade != "" {
 		t.Errorf("the route with a policy of its own: got %+v", one)
 	}
 	if !slices.Equal(all.Limits, []string{"eu.policy.shop.all.0"}) || all.Allow == nil || *all.MaxBody != 1<<20 {

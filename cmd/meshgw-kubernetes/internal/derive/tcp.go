@@ -78,9 +78,7 @@ func (b *builder) addTCPRule(r *route, index int, hosts map[*listener][]string) 
 		if c := l.gateway.clientCert; c != nil && l.mode() == modeTerminate {
 			out = b.withClientCert(out, c, rule)
 		}
-		if p := b.policiesAt(r, l).nearest; p != nil {
-			rule.unsupported = cmp.Or(rule.unsupported, p.applyToTCP(&out, b.plan))
-		}
+		rule.unsupported = cmp.Or(rule.unsupported, b.policiesAt(r, l).applyToTCP(&out, b.plan))
 		b.plan.AddRoute(r.GetNamespace(), out)
 		rule.needs = append(rule.needs, "route/"+out.Name)
 	}
@@ -107,10 +105,14 @@ func (b *builder) closedUpstream() string {
 	return name
 }
 
-// applyToTCP gives a TCP route the settings of the policy that apply to connections. If the policy asks for a login, which
-// only a request can carry, the route denies all clients and the result says why.
-func (p *ourPolicy) applyToTCP(r *routetable.Route, plan *Plan) *problem {
-	if p.problem != nil {
+// applyToTCP gives a TCP route the settings of the policies that apply to connections. If the nearest policy asks for a
+// login, which only a request can carry, the route denies all clients and the result says why.
+func (ps routePolicies) applyToTCP(r *routetable.Route, plan *Plan) *problem {
+	p := ps.nearest
+	if p == nil {
+		return nil
+	}
+	if ps.isInvalid() {
 		*r = Failing(r)
 		return nil // policiesAt has reported it
 	}
@@ -120,8 +122,7 @@ func (p *ourPolicy) applyToTCP(r *routetable.Route, plan *Plan) *problem {
 			"backendRefs: connections are closed, because Policy " + key(p) + " has auth or tenants, which need HTTP",
 		)
 	}
-	r.Allow = p.route.Allow
-	r.Deny = p.route.Deny
+	ps.restrictAddresses(r)
 	r.Limits = p.route.Limits
 	if t := p.route.Timeouts; t != nil && t.Idle != nil {
 		r.Timeouts = &routetable.Timeouts{Idle: t.Idle}

@@ -6,10 +6,13 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/routetable"
+
+	"github.com/meshgw/meshgw/cmd/meshgw-kubernetes/internal/derive"
 )
 
-// withoutRefusedSecrets returns a table whose listeners do not use the secrets that the mesh has refused, for example
+// withoutRefusedSecrets returns a table whose listeners and routes do not use the secrets that the mesh has refused, for example
 // because its store is full. Many hosts share a listener, and one missing secret would close the listener for all of them.
+// A refused secret may also keep its previous content, with users or CAs that the cluster has removed.
 func withoutRefusedSecrets(spec *routetable.Spec, refused map[string]string) *routetable.Spec {
 	if len(refused) == 0 {
 		return spec
@@ -19,7 +22,17 @@ func withoutRefusedSecrets(spec *routetable.Spec, refused map[string]string) *ro
 	}
 	isUnusable := func(c routetable.CertificateFiles) bool { return isRefused(c.Cert) || isRefused(c.Key) }
 	out := *spec
-	out.Listeners = slices.Clone(spec.Listeners)
+	out.Routes = slices.Clone(spec.Routes)
+	hasRefusedUsers := func(a routetable.Auth) bool { return a.Basic != nil && isRefused(a.Basic.File) }
+	for i := range out.Routes {
+		if r := &out.Routes[i]; slices.ContainsFunc(r.Auth, hasRefusedUsers) {
+			*r = derive.Failing(r)
+		}
+	}
+	// A listener that requires client certificates cannot be served without its CAs.
+	out.Listeners = slices.DeleteFunc(slices.Clone(spec.Listeners), func(l routetable.Listener) bool {
+		return l.TLS != nil && l.TLS.ClientCertRequired && (isRefused(l.TLS.ClientCA) || isRefused(l.TLS.ClientCRL))
+	})
 	for i, l := range out.Listeners {
 		if l.TLS == nil {
 			continue
@@ -42,7 +55,7 @@ func withoutRefusedSecrets(spec *routetable.Spec, refused map[string]string) *ro
 				delete(tls.HostClientCRLs, host)
 			}
 		}
-		if !tls.ClientCertRequired && (isRefused(tls.ClientCA) || isRefused(tls.ClientCRL)) {
+		if isRefused(tls.ClientCA) || isRefused(tls.ClientCRL) {
 			tls.ClientCA = ""
 			tls.ClientCRL = ""
 		}

@@ -30,3 +30,23 @@ func TestARefusedSecretOrUpstreamAffectsOnlyItsOwnHost(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestWhatARefusedSecretGuardsIsClosed(t *testing.T) {
+	t.Parallel()
+	n := new(node)
+	route := routetable.Route{
+		Name: "staff", TLS: "off", Respond: &routetable.Respond{Status: 200},
+		Auth: []routetable.Auth{{Basic: &routetable.Basic{File: "secret:new"}}},
+	}
+	plan := &derive.Plan{Secrets: map[string]string{"new": "text"}, Table: &routetable.Spec{Routes: []routetable.Route{route}}}
+	plan.Table.Listeners = []routetable.Listener{{Name: "partners", Address: ":19443", TLS: &routetable.ListenerTLS{
+		Certificates: []routetable.CertificateFiles{{Cert: "secret:cert", Key: "secret:key"}},
+		ClientCA:     "secret:new", ClientCertRequired: true,
+	}}}
+	if _, err := open(t, n).Write(t.Context(), time.Now(), plan); err != nil {
+		t.Fatal(err)
+	}
+	if got := n.spec.Routes[0]; got.Respond.Status != 500 || got.Auth != nil || len(n.spec.Listeners) > 0 {
+		t.Errorf("got %+v and the listeners %+v", got, n.spec.Listeners)
+	}
+}

@@ -21,7 +21,7 @@ func definition() object {
 		"type": "object", "required": []any{"targetRefs"},
 		"properties": object{
 			"targetRefs": object{
-				"type": "array", "minItems": 1, "maxItems": 16, "description": "The objects in the same namespace that the settings apply to. The nearest Policy applies as a whole: that of the route, or else that of the listener, or else that of the Gateway. If two Policies have the same target, the older one wins.",
+				"type": "array", "minItems": 1, "maxItems": 16, "description": "The objects in the same namespace that the settings apply to. The nearest Policy applies: that of the route, or else that of the listener, or else that of the Gateway. Only auth, allow and deny are inherited from the others. If two Policies have the same target, the older one wins.",
 				"items": object{"type": "object", "required": []any{"group", "kind", "name"}, "properties": object{
 					"group":       object{"type": "string", "enum": []any{"", "gateway.networking.k8s.io"}},
 					"kind":        object{"type": "string", "enum": []any{"Gateway", "HTTPRoute", "GRPCRoute", "TCPRoute", "TLSRoute", "Service"}},
@@ -30,7 +30,7 @@ func definition() object {
 				}},
 			},
 			"route": routeSchema(), "upstream": definitions().pick("Upstream", policykeys.Upstream()),
-			"inheritAuth": object{"type": "boolean", "description": "Makes the Gateway's HTTPRoutes and GRPCRoutes keep the auth, satisfy and tenants of this Policy, unless their own Policy has auth."},
+			"inheritAuth": object{"type": "boolean", "description": "Whether the Gateway's routes keep the auth (with satisfy and tenants), allow and deny of this Policy, each unless a nearer Policy sets it. Default: true."},
 		},
 		"x-kubernetes-validations": []any{object{
 			"rule":    "self.targetRefs.all(t, t.kind == 'Service' ? !has(self.route) : !has(self.upstream)) && (has(self.route) || has(self.upstream))",

@@ -40,9 +40,9 @@ type Spec struct {
 	// Upstream has the settings for Services. See policykeys.Upstream.
 	Upstream *runtime.RawExtension `json:"upstream,omitempty"`
 
-	// InheritAuth makes the HTTPRoutes and GRPCRoutes of a Gateway keep this Policy's authentication, even if a nearer
-	// Policy applies to them. A nearer Policy that has auth still replaces it.
-	InheritAuth bool `json:"inheritAuth,omitempty"`
+	// InheritAuth says whether the routes of a Gateway keep this Policy's auth, allow and deny, each unless a nearer
+	// Policy sets it. If nil, they do.
+	InheritAuth *bool `json:"inheritAuth,omitempty"`
 }
 
 // PolicyList is a list of Policies.
@@ -62,6 +62,9 @@ func (p *Policy) DeepCopy() *Policy {
 	}
 	c.Spec.Route = p.Spec.Route.DeepCopy()
 	c.Spec.Upstream = p.Spec.Upstream.DeepCopy()
+	if p.Spec.InheritAuth != nil {
+		c.Spec.InheritAuth = new(*p.Spec.InheritAuth)
+	}
 	p.Status.DeepCopyInto(&c.Status)
 	return &c
 }

@@ -28,9 +28,9 @@ spec:
           spec:
             properties:
               inheritAuth:
-                description: Makes the Gateway's HTTPRoutes and GRPCRoutes keep the
-                  auth, satisfy and tenants of this Policy, unless their own Policy
-                  has auth.
+                description: 'Whether the Gateway''s routes keep the auth (with satisfy
+                  and tenants), allow and deny of this Policy, each unless a nearer
+                  Policy sets it. Default: true.'
                 type: boolean
               route:
                 description: Matches requests and says what happens to them. If several
@@ -489,9 +489,9 @@ spec:
                   buffer_body:
                     description: 'Buffers a request body of unknown length up to this
                       size, so that the upstream gets a Content-Length. A larger body
-                      is streamed, and so is a body for which the memory budget has
-                      no room. gRPC calls and upgrades are never buffered. Allowed:
-                      up to `1GiB`. Default: `0`, which streams every body.'
+                      is streamed. A request whose body does not fit into the memory
+                      budget gets 503. gRPC calls and upgrades are never buffered.
+                      Allowed: up to `1GiB`. Default: `0`, which streams every body.'
                     minimum: 0
                     pattern: ^([0-9]+(B|KiB|MiB|GiB|TiB)?)$
                     x-kubernetes-int-or-string: true
@@ -917,9 +917,10 @@ spec:
                 type: object
               targetRefs:
                 description: 'The objects in the same namespace that the settings
-                  apply to. The nearest Policy applies as a whole: that of the route,
-                  or else that of the listener, or else that of the Gateway. If two
-                  Policies have the same target, the older one wins.'
+                  apply to. The nearest Policy applies: that of the route, or else
+                  that of the listener, or else that of the Gateway. Only auth, allow
+                  and deny are inherited from the others. If two Policies have the
+                  same target, the older one wins.'
                 items:
                   properties:
                     group:
