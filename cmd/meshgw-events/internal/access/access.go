@@ -43,7 +43,7 @@ func New(address string, s Settings, log *slog.Logger) (*Guard, error) {
 	var err error
 	if s.Tokens != "" {
 		read := func() (map[digest]bool, error) { return readTokens(s.Tokens) }
-		if g.tokens, err = files.Read(log, read, s.Tokens); err != nil {
+		if g.tokens, err = files.ReadAccess(log, read, s.Tokens); err != nil {
 			return nil, fmt.Errorf("--tokens: %w", err)
 		}
 	}

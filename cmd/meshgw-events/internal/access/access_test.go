@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/access"
 )
@@ -49,4 +51,30 @@ func TestOnlyTokensOfTheFileAreAllowed(t *testing.T) {
 			t.Errorf("%q: %v", field, got)
 		}
 	}
+}
+
+func TestTheLastTokenCanBeRemoved(t *testing.T) {
+	tokens := filepath.Join(t.TempDir(), "tokens")
+	synctest.Test(t, func(t *testing.T) {
+		write := func(content string) {
+			if err := os.WriteFile(tokens, []byte(content), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+			if err := os.Chtimes(tokens, time.Now(), time.Now()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write("one\n")
+		guard, err := access.New("127.0.0.1:0", access.Settings{Tokens: tokens}, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, content := range []string{"", "one\n"} {
+			write(content)
+			if got := guard.Allows([]byte("Bearer one"), nil); got != (content != "") {
+				t.Errorf("with the tokens %q, the client is allowed: %t", content, got)
+			}
+		}
+	})
 }

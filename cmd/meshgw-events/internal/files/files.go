@@ -22,10 +22,13 @@ type Value[T any] struct {
 	read  func() (T, error)
 	log   *slog.Logger
 
+	givesAccess bool // the value is dropped while the files are unusable
+
 	mu      sync.Mutex
 	current T
 	changed []time.Time // the modification times of the files that current comes from
 	checked time.Time
+	failed  bool // the last read has failed
 }
 
 // Read returns the value that read makes of the files at paths.
@@ -37,7 +40,15 @@ func Read[T any](log *slog.Logger, read func() (T, error), paths ...string) (*Va
 	return v, err
 }
 
-// Get returns the value as it is in the files. While they can't be read, it stays as it was.
+// ReadAccess is like Read, for a value that gives clients access. While the files are unusable, Get returns the zero
+// value, because the change may have removed a client.
+func ReadAccess[T any](log *slog.Logger, read func() (T, error), paths ...string) (*Value[T], error) {
+	v, err := Read(log, read, paths...)
+	v.givesAccess = true
+	return v, err
+}
+
+// Get returns the value as it is in the files. While they can't be read, a value of Read stays as it was.
 func (v *Value[T]) Get() T {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -47,15 +58,23 @@ func (v *Value[T]) Get() T {
 	}
 	v.checked = now
 	times := v.times()
-	if slices.EqualFunc(times, v.changed, time.Time.Equal) {
+	hasChanged := !slices.EqualFunc(times, v.changed, time.Time.Equal)
+	if !hasChanged && !v.failed {
 		return v.current
 	}
 	v.changed = times
-	if next, err := v.read(); err != nil {
-		v.log.Error("read again", "files", v.paths, "error", err)
-	} else {
+	next, err := v.read()
+	v.failed = err != nil
+	if err == nil {
 		v.current = next
 		v.log.Info("read again", "files", v.paths)
+		return v.current
+	}
+	if hasChanged {
+		v.log.Error("read again", "files", v.paths, "error", err)
+	}
+	if v.givesAccess {
+		v.current = *new(T)
 	}
 	return v.current
 }
