@@ -59,7 +59,7 @@ func (s *settings) reloadTraefikFile(log zerolog.Logger, known map[string]bool) 
 		s.traefik.File = file
 		const brokenMessage = "could not read --traefik-file; its previous content, if any, stays in use"
 		report(zerolog.ErrorLevel, brokenMessage, file.BrokenFiles()...)
-		const faultyMessage = "an object in --traefik-file is faulty; its previous content, if any, stays in use"
+		const faultyMessage = "an object in --traefik-file is faulty; its previous content, if any, stays in use unless it controls access"
 		report(zerolog.WarnLevel, faultyMessage, file.FaultyObjects()...)
 	}
 	return faults

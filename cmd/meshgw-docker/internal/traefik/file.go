@@ -102,12 +102,24 @@ func asksForCertificates(tls options) bool {
 	return len(auth) > 0 && !strings.EqualFold(auth["clientauthtype"], "NoClientCert")
 }
 
+// isGuard reports whether the object decides who gets in. A chain may contain such a middleware.
+func (o object) isGuard() bool {
+	guards := []string{"basicauth", "digestauth", "forwardauth", "ipallowlist", "ipwhitelist", "chain", "clientauth"}
+	for key := range o.options {
+		if kind, _, _ := strings.Cut(key, "."); slices.Contains(guards, kind) {
+			return true
+		}
+	}
+	return false
+}
+
 // KeepFrom keeps the previous content of the objects that have become faulty, and of the files that have become broken.
+// A faulty guard is not kept, because the edit may have taken access away.
 func (f *File) KeepFrom(previous *File) {
 	for id, old := range previous.objects {
 		o, ok := f.objects[id]
 		switch {
-		case ok && o.err != nil && old.err == nil:
+		case ok && o.err != nil && old.err == nil && !o.isGuard() && !old.isGuard():
 			f.stale = append(f.stale, o.err)
 			f.objects[id] = old
 		case !ok && f.broken[old.file] != nil:

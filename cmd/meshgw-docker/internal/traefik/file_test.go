@@ -72,6 +72,20 @@ func TestClientAuthThatMovesIntoABrokenFileKeepsRoutersClosed(t *testing.T) {
 	}
 }
 
+func TestAFaultyMiddlewareIsKeptUnlessItIsAGuard(t *testing.T) {
+	for middleware, isKept := range map[string]bool{"retry: {attempts: 3}": true, "ipAllowList: {sourceRange: [10.0.0.0/8]}": false} {
+		previous, file := traefik.NewFile(), traefik.NewFile()
+		text := []byte("http: {middlewares: {m: {" + middleware + "}}}")
+		previous.Add("a.yml", text)
+		file.Add("a.yml", text)
+		file.Add("b.yml", []byte("http: {middlewares: {m: {compress: {}}}}"))
+		file.KeepFrom(previous)
+		if got := translateWith(file); strings.Contains(got, "is faulty") == isKept {
+			t.Errorf("%s: want it kept: %t, got:\n%s", middleware, isKept, got)
+		}
+	}
+}
+
 // translateWithFile returns the routes and notes for a router with the middleware m@file, or else the error.
 func translateWithFile(name, text string) string {
 	file := traefik.NewFile()
