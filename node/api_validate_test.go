@@ -14,12 +14,11 @@ func TestValidationThroughTheAPIReturnsTheWarningsAlsoForAppliedRoutes(t *testin
 		t.Fatal(err)
 	}
 	file := []byte(`routes:
-- {name: private, match: [{path_prefix: /data}], respond: {status: 403}}
-- {name: images, match: [{path_regex: "/.*jpg"}], respond: {status: 200}}`)
+- {name: data, match: [{path_prefix: /data*}], respond: {status: 200}}`)
 	for _, when := range []string{"before", "after"} {
 		got, err := client.Review(t.Context(), file)
-		if err != nil || !got.Valid || len(got.Warnings) != 1 || got.Warnings[0].Name != "bypassed" || got.Warnings[0].Line != 2 {
-			t.Errorf("%s the file is applied: got %+v (error: %v), want the warning bypassed for line 2", when, got, err)
+		if err != nil || !got.Valid || len(got.Warnings) != 1 || got.Warnings[0].Name != "literal-wildcard" || got.Warnings[0].Line != 2 {
+			t.Errorf("%s the file is applied: got %+v (error: %v), want the warning literal-wildcard for line 2", when, got, err)
 		}
 		if _, err := client.Apply(t.Context(), file, api.ApplyOptions{}); err != nil {
 			t.Fatal(err)

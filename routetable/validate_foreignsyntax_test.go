@@ -100,8 +100,9 @@ func TestTheSyntaxOfOtherProxiesGetsAdvice(t *testing.T) {
 			t.Fatal(err)
 		}
 		problems := file.Validate()
-		if got := problems.Error(); problems.Err() != nil || !strings.Contains(got, want) || (want == "" && got != "") {
-			t.Errorf("%s: got %q, want a warning with %q", keys, got, want)
+		isRefused := want != "" && strings.Contains(keys, "status: 403") // the mistake opens a guard
+		if got := problems.Error(); (problems.Err() != nil) != isRefused || !strings.Contains(got, want) || (want == "" && got != "") {
+			t.Errorf("%s: got %q, want %q (as an error: %t)", keys, got, want, isRefused)
 		}
 	}
 }

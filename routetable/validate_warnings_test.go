@@ -4,22 +4,23 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
 	"github.com/meshgw/meshgw/test/tabletest"
 )
 
-// warningsOf returns the object and the name of each warning about a valid route file.
+// warningsOf returns the object and the name of each warning about a route file, including the warnings that
+// count as errors. The file must have no other errors.
 func warningsOf(t *testing.T, text string) (all []string) {
 	t.Helper()
 	file, err := routefile.Decode(nil, tabletest.File(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	problems := file.Validate()
-	if err := problems.Err(); err != nil {
-		t.Fatal(err)
-	}
-	for _, p := range problems {
+	for _, p := range file.Validate() {
+		if p.Severity == routetable.Error && p.Name == "" {
+			t.Fatal(p.Error())
+		}
 		all = append(all, p.Object+" "+p.Name)
 	}
 	return all

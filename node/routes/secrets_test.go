@@ -27,7 +27,7 @@ routes:
       - {path: /a, headers: [{name: x-from-cdn, value: s3cret-5}], cookies: [{name: access, value: s3cret-10}]}
     upstream: u
     request_headers: {set: {authorization: s3cret-6, x-id: "${request.id}"}, add: {x-key: "s3cret-7 ${request.id}"}}
-    auth: [{jwt: {jwks: "https://issuer.test/keys?key=s3cret-8", algorithms: [ES256]}}, {forward: {url: "https://auth.test/?key=s3cret-9"}}]
+    auth: [{jwt: {jwks: "https://issuer.test/keys?key=s3cret-8", audience: api, algorithms: [ES256]}}, {forward: {url: "https://auth.test/?key=s3cret-9"}}]
   - {name: s, match: [{path: /s}], respond: {status: 200}}
 `
 

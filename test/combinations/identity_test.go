@@ -22,7 +22,7 @@ func identities() []*entry {
 	withWrongKey := func(r *request) { r.query = keyParameter + "=wrong" }
 	return []*entry{{
 		Name:        "jwt-tenant",
-		Route:       `{auth: [{jwt: {jwks: "$PROVIDER/keys", issuer: "$PROVIDER", algorithms: [ES256], tenant_claim: org}}], plans: [pro]}`,
+		Route:       `{auth: [{jwt: {jwks: "$PROVIDER/keys", issuer: "$PROVIDER", audience: site, algorithms: [ES256], tenant_claim: org}}], plans: [pro]}`,
 		Credentials: func(p *probe, r *request) { r.with("authorization", "Bearer "+p.mesh.provider.TokenFor(r.user, "")) },
 		NeedsTenant: true,
 		Stranger:    withoutAuthorization,

@@ -33,7 +33,7 @@ func (s tokens) keySet() []byte {
 func (s tokens) bearer(algorithm string, end time.Duration) string {
 	encode := base64.RawURLEncoding.EncodeToString
 	message := encode(fmt.Appendf(nil, `{"alg":%q,"kid":"1"}`, algorithm)) + "." +
-		encode(fmt.Appendf(nil, `{"iss":"me","org":"claimant","exp":%d}`, time.Now().Add(end).Unix()))
+		encode(fmt.Appendf(nil, `{"iss":"me","aud":"api","org":"claimant","exp":%d}`, time.Now().Add(end).Unix()))
 	return "Bearer " + message + "." + encode(ed25519.Sign(s.key, []byte(message)))
 }
 
@@ -72,8 +72,8 @@ func TestStrangersStayOutside(t *testing.T) {
 	routes := w.save("routes.yaml", fmt.Appendf(nil, `
 routes:
   - {name: key, match: [{path: /key}], auth: [{api_key: {}}], respond: {status: 200}}
-  - {name: token, match: [{path: /token}], auth: [{jwt: {jwks: %q, issuer: me, algorithms: [EdDSA]}}], respond: {status: 200}}
-  - {name: issuer, match: [{path: /issuer}], auth: [{jwt: {jwks: "http://%s/", algorithms: [EdDSA]}}], respond: {status: 200}}
+  - {name: token, match: [{path: /token}], auth: [{jwt: {jwks: %q, issuer: me, audience: api, algorithms: [EdDSA]}}], respond: {status: 200}}
+  - {name: issuer, match: [{path: /issuer}], auth: [{jwt: {jwks: "http://%s/", audience: api, algorithms: [EdDSA]}}], respond: {status: 200}}
   - {name: login, match: [{path: /login}], auth: [{basic: {file: %q}}], respond: {status: 200}}
   - {name: cert, match: [{path: /cert}], auth: [{mtls: {}}], respond: {status: 200}}
   - {name: open, match: [{path: /open}], respond: {status: 200}}

@@ -29,7 +29,7 @@ upstreams: [{name: wiki, endpoints: [%q]}]
 routes:
   - {name: open, upstream: wiki}
   - name: wiki
-    match: [{path: /wiki}]
+    match: [{path_prefix: /wiki}]
     upstream: wiki
     auth: [{login: {issuer: %q, client_id: wiki, client_secret: %q, require: {groups: [staff]}, headers: {x-user: email}}}]
 `, service.URL, startProvider(b, "http://"+addr), clientSecret)

@@ -45,7 +45,7 @@ routes:
   - {name: open, hosts: [gw.example.com], match: [{path: /bye}], upstream: wiki}
   - name: api
     hosts: [gw.example.com]
-    match: [{path: /api}]
+    match: [{path_prefix: /api}]
     upstream: wiki
     auth: [{introspect: {issuer: %[1]q, client_id: wiki, client_secret: "secret:wiki-client", require: {scope: [email]}, headers: {x-user: sub}, cache: 0}}]
 `

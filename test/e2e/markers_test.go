@@ -69,7 +69,7 @@ routes:
     match: [{path: /guarded}]
     upstream: up
     auth:
-      - jwt: {jwks: "http://%[1]s/fail?key=CONFIG_jwks", algorithms: [ES256]}
+      - jwt: {jwks: "http://%[1]s/fail?key=CONFIG_jwks", audience: api, algorithms: [ES256]}
       - basic: {file: "secret:users"}
       - api_key: {}
       - login: {issuer: "http://%[1]s/fail", client_id: wiki, client_secret: CONFIG_loginsecret, anyone: true}
@@ -89,8 +89,8 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"routes: [" + programRoute + "]", // undoes what a person has added
 		"routes: []",
 		`routes: [{name: api, upstream: up, auth: [{forward: {url: "no-url?` + hidden + `"}}]}]`,
-		`routes: [{name: own, respond: {status: 200}, auth: [{basic: {file: "secret:users"}}, {jwt: {jwks: "secret:users", algorithms: [ES256]}}]}]`,
-		fmt.Sprintf(`routes: [{name: own, respond: {status: 200}, auth: [{basic: {file: %[1]q}}, {jwt: {jwks: %[1]q, algorithms: [ES256]}}]}]`, tokensFile),
+		`routes: [{name: own, respond: {status: 200}, auth: [{basic: {file: "secret:users"}}, {jwt: {jwks: "secret:users", audience: api, algorithms: [ES256]}}]}]`,
+		fmt.Sprintf(`routes: [{name: own, respond: {status: 200}, auth: [{basic: {file: %[1]q}}, {jwt: {jwks: %[1]q, audience: api, algorithms: [ES256]}}]}]`, tokensFile),
 	}
 	withFiles := func(queries ...string) (all []adminCall) {
 		for _, query := range queries {

@@ -28,7 +28,7 @@ routes:
           email_domains: [example.com, badwolf.org]
           headers: {x-user: email}
           access_token_header: x-token
-  - {name: admin, match: [{path: /admin}], upstream: wiki, auth: [{login: {<<: *login, require: {groups: [admins]}}}]}
+  - {name: admin, match: [{path_prefix: /admin}], upstream: wiki, auth: [{login: {<<: *login, require: {groups: [admins]}}}]}
 `
 
 // serveWiki is an application with a service worker, which passes every request on with an option. Browsers then no

@@ -25,12 +25,13 @@ defaults: {route: {upstream: %[1]q, plans: free}}
 routes:
   - name: api
     limits: calls
+    ignore_warnings: [any-audience]
     auth:
       - api_key: {}
       - jwt: {jwks: "%[2]s/jwks", issuer: %[2]q, algorithms: RS256, tenant_claim: org_id}
       - login: &login {issuer: %[2]q, client_id: wiki, client_secret: %[3]q, scopes: [openid], anyone: true, tenant_claim: org_id}
   - name: token
-    match: {path: /token}
+    match: {path_prefix: /token}
     auth: {login: {<<: *login, access_token_header: x-token}}
 `
 

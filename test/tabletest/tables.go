@@ -35,7 +35,7 @@ func Full(t *testing.T) *routefile.File {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if ps := f.Validate().Errors(); len(ps) > 0 {
+	if ps := routetable.Validate(f.Spec).Errors(); len(ps) > 0 {
 		t.Fatal(ps)
 	}
 	return f

@@ -42,7 +42,7 @@ upstreams:
   - {name: pages, endpoints: ["SERVICE/pages"]}
 routes:
   - {name: shop, upstream: shop}
-  - {name: guarded, match: [{path: /guarded}], upstream: shop, auth: [{forward: {url: "SERVICE/auth"}}]}
+  - {name: guarded, match: [{path_prefix: /guarded}], upstream: shop, auth: [{forward: {url: "SERVICE/auth"}}]}
   - {name: copied, match: [{path: /copied}], upstream: shop, mirror: {upstream: mirror, percent: 100}}
   - {name: broken, match: [{path: /broken}], upstream: shop, error_pages: [{on: [5xx], source: any, upstream: pages}]}
   - {name: cached, match: [{path: /cached}], upstream: shop, cache: {}}

@@ -95,7 +95,7 @@ func (i *importer) checkOneSecret() error {
 	all := i.doc.jwtSecrets
 	if len(all) == 0 {
 		return errors.New(
-			"no consumer in the file has jwt_secrets; use auth: [{jwt: {jwks: FILE or URL, algorithms: [RS256]}}], or secret in place of jwks",
+			"no consumer in the file has jwt_secrets; use auth: [{jwt: {jwks: FILE or URL, audience: NAME, algorithms: [RS256]}}], or secret in place of jwks",
 		)
 	}
 	differsFromFirst := func(s *jwtSecret) bool {
@@ -107,7 +107,7 @@ func (i *importer) checkOneSecret() error {
 		switch {
 		case !slices.Contains([]string{"HS256", "HS384", "HS512"}, s.algorithm()):
 			return errors.New(
-				"a consumer has a public key; put the keys in a key set, and use auth: [{jwt: {jwks: FILE or URL, algorithms: [" + s.algorithm() + "]}}]",
+				"a consumer has a public key; put the keys in a key set, and use auth: [{jwt: {jwks: FILE or URL, audience: NAME, algorithms: [" + s.algorithm() + "]}}]",
 			)
 		case len(unknown) > 0:
 			return errors.New("in jwt_secrets, " + strings.Join(unknown, ", ") + renderHint)
