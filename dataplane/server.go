@@ -221,6 +221,7 @@ func (s *Server) initSteps() {
 	}
 	if c := s.cfg.Credentials; c != nil {
 		s.tables.Auth.Keys = c.Keys
+		s.tables.Auth.ProviderKeys = c.ProviderKeys
 		s.tables.Auth.Users = c.Users
 		s.tables.Auth.SharedSecret = c.SharedSecret
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
 // Config configures a Server. Zero fields get the defaults named here.
@@ -153,8 +154,10 @@ type Limiter interface {
 // Credentials provides keys and users from files and issuers, and keeps them up to date in the
 // background. Until they are loaded, every request is rejected. It must be safe for concurrent use.
 type Credentials interface {
-	// Keys returns the public keys of a file or URL.
+	// Keys returns the public keys in a file or in a secret of the mesh.
 	Keys(source string) *auth.Keys
+	// ProviderKeys returns the public keys at a URL. If jwks is empty, the provider's discovery document names the URL.
+	ProviderKeys(jwks string, p loginspec.Provider) *auth.Keys
 	// Users returns the users of a password file.
 	Users(file string) *auth.Users
 	// SharedSecret returns the keys for the secret in a file or in a secret of the mesh.

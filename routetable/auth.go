@@ -1,6 +1,8 @@
 package routetable
 
 import (
+	"strings"
+
 	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
@@ -37,9 +39,10 @@ type Auth struct {
 }
 
 // JWT accepts requests with a valid JSON Web Token in the header `Authorization: Bearer TOKEN`. The token must have
-// the claim `exp`. Set either `jwks` or `secret`.
+// the claim `exp`. Set `issuer`, `jwks` or `secret` to say where the keys come from.
 type JWT struct {
 	// The issuer's public keys (JWKS), as a URL, a file or `secret:NAME`.
+	// Default: the URL in the issuer's discovery document.
 	JWKS string `json:"jwks,omitempty"`
 
 	// The value that the claim `iss` must have.
@@ -51,11 +54,11 @@ type JWT struct {
 	Audience string `json:"audience,omitempty"`
 
 	// The signature algorithms that are accepted. `HS256`, `HS384` and `HS512` require `secret`, and the others
-	// require `jwks`.
+	// require public keys.
 	Algorithms []string `json:"algorithms"`
 
 	// The claims that a token must have. Each claim must have at least one of the listed values.
-	// Default: every valid token is accepted.
+	// Default: every valid access token is accepted.
 	Require map[string][]string `json:"require,omitempty"`
 
 	// Lets the claim `email` satisfy `require` even if the token has `email_verified: false`.
@@ -80,6 +83,24 @@ type JWT struct {
 	// an `audience` that is the URL which clients call.
 	// Default: `false`.
 	ResourceMetadata bool `json:"resource_metadata,omitempty"`
+
+	// The PEM file or `secret:NAME` with the CA certificates that verify the provider.
+	// Default: the system's CAs.
+	CA string `json:"ca,omitempty"`
+
+	// The URL of the provider's discovery document, if the nodes reach it at another address than the issuer's.
+	// Default: `ISSUER/.well-known/openid-configuration`.
+	DiscoveryURL string `json:"discovery_url,omitempty"`
+}
+
+// Provider returns the provider that issues the tokens.
+func (j *JWT) Provider() loginspec.Provider {
+	return loginspec.Provider{Issuer: j.Issuer, DiscoveryURL: j.DiscoveryURL, CA: j.CA}
+}
+
+// FetchesKeys reports whether the keys come from the provider, as opposed to a file or a secret.
+func (j *JWT) FetchesKeys() bool {
+	return j.Secret == "" && (j.JWKS == "" || strings.Contains(j.JWKS, "://"))
 }
 
 // APIKey accepts requests with an API key that a tenant lists in `identify.api_key_sha256`. On a route with `plans`,

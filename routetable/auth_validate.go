@@ -129,8 +129,11 @@ func (v *validator) jwt(at string, j *JWT) {
 	switch {
 	case j.JWKS != "" && j.Secret != "":
 		v.errorf(at+".secret", "cannot be combined with jwks: to accept both kinds of tokens, list jwt twice in auth")
-	case j.JWKS == "" && j.Secret == "":
-		v.errorf(at+".jwks", "expected the key set (JWKS) of the issuer as a file or URL, or a shared secret in secret")
+	case j.JWKS == "" && j.Secret == "" && !check.IsWebURL(j.Issuer):
+		v.errorf(
+			at+".jwks",
+			"expected the key set (JWKS) of the issuer as a file or URL, a shared secret in secret, or an issuer that is a URL",
+		)
 	case strings.Contains(j.JWKS, "://") && !check.IsWebURL(j.JWKS):
 		v.errorf(at+".jwks", "expected a file or an http:// or https:// URL, got %q", j.JWKS)
 	case j.Secret != "" && !isSecretLocation(j.Secret): // the value may be the secret itself, so it is not quoted
@@ -139,12 +142,31 @@ func (v *validator) jwt(at string, j *JWT) {
 			"expected secret:NAME or the path of a file, which begins with / or ./: store the secret itself with meshgw secret put NAME FILE --jwt",
 		)
 	}
+	v.jwtProvider(at, j)
 	v.jwtAlgorithms(at+".algorithms", j)
 	for field, name := range v.Each(at+".additional_types", j.AdditionalTypes) {
 		if name == "" || strings.ContainsAny(name, "*, ") {
 			v.errorf(field, "expected one value of the token's header typ, such as access, got %q", name)
 		}
 	}
+}
+
+// jwtProvider checks the keys that say how the nodes reach the provider.
+func (v *validator) jwtProvider(at string, j *JWT) {
+	report := func(field, format string, args ...any) { v.errorf(at+"."+field, format, args...) }
+	if j.JWKS == "" && j.Secret == "" {
+		if check.IsWebURL(j.Issuer) { // otherwise the missing keys have been reported
+			j.Provider().Validate(report)
+		}
+		return
+	}
+	if j.DiscoveryURL != "" {
+		report("discovery_url", "cannot be combined with jwks or secret, because no discovery document is read then")
+	}
+	if j.CA != "" && !strings.HasPrefix(strings.ToLower(j.JWKS), "https://") {
+		report("ca", "has no server to verify: it needs keys from an https:// URL")
+	}
+	j.Provider().ValidateCA(report)
 }
 
 // isSecretLocation reports whether text names a secret of the mesh or a file. It rejects other relative paths, so that

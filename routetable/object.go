@@ -463,10 +463,12 @@ func (a *Auth) ClientSecret() string {
 	return ""
 }
 
-// ProviderCA returns the ca of the methods login and introspect, which is a file or secret:NAME. It returns "" for
-// other methods.
+// ProviderCA returns the ca of the methods jwt, login and introspect, which is a file or secret:NAME. It returns ""
+// for other methods.
 func (a *Auth) ProviderCA() string {
 	switch {
+	case a.JWT != nil:
+		return a.JWT.CA
 	case a.Login != nil:
 		return a.Login.CA
 	case a.Introspect != nil:

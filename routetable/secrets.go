@@ -182,6 +182,7 @@ func routeSecrets(o *Route, replace func(field, value string) string) {
 		authFeatures.secrets(at, &o.Auth[i], replace)
 		if jwt := o.Auth[i].JWT; jwt != nil {
 			secretQuery(at+".jwt.jwks", &jwt.JWKS, replace)
+			secretQuery(at+".jwt.discovery_url", &jwt.DiscoveryURL, replace)
 		}
 		if forward := o.Auth[i].Forward; forward != nil {
 			secretQuery(at+".forward.url", &forward.URL, replace)

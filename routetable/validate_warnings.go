@@ -173,7 +173,7 @@ func (v *validator) sharedAuthorization(r *Route) {
 			return
 		}
 		needsSecret = needsSecret || (a.JWT != nil && a.JWT.Secret != "")
-		needsKeys = needsKeys || (a.JWT != nil && a.JWT.JWKS != "")
+		needsKeys = needsKeys || (a.JWT != nil && a.JWT.Secret == "")
 		if needsSecret && needsKeys {
 			v.warnf(
 				warnDeniesAll,

@@ -14,6 +14,9 @@ type Claims interface {
 	Claim(name string) []string
 }
 
+// MemberHint ends the message about a claim that is an object without values.
+const MemberHint = "A route can select a member of an object with a dot, as in realm_access.roles."
+
 // ClaimRules are the requirements of a route. The zero value accepts all claims.
 type ClaimRules struct {
 	Require              map[string][]string // the allowed values of each claim
@@ -39,8 +42,10 @@ func (r *ClaimRules) Denial(c Claims) string {
 	switch {
 	case unmet == "":
 		return ""
-	case len(c.Claim(unmet)) == 0:
+	case c.Claim(unmet) == nil:
 		return "lacks the claim " + unmet + ", which this route requires. The provider did not send that claim."
+	case len(c.Claim(unmet)) == 0:
+		return "has an object in the claim " + unmet + ", but this route requires a value. " + MemberHint
 	}
 	return "does not have a value of the claim " + unmet + " that this route requires."
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/upstream/discovery"
 	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
 // Auth is the authentication of a rule.
@@ -43,6 +44,8 @@ type AuthBuilder struct {
 	Users func(file string) *auth.Users  // see Credentials; if nil, there are no users
 
 	SharedSecret func(location string) *auth.Keys // see SharedSecrets; if nil, no such token is accepted
+
+	ProviderKeys func(jwks string, p loginspec.Provider) *auth.Keys // see Credentials; if nil, there are no keys
 
 	Resolve discovery.Lookup
 	Dialer  *dial.Dialer // connects to auth services
@@ -102,7 +105,12 @@ func (b *AuthBuilder) method(a *routetable.Auth, p *Table) AuthMethod {
 	switch {
 	case a.JWT != nil:
 		m.Keys = new(auth.Keys)
-		m.Policy = auth.Policy{Issuer: a.JWT.Issuer, Audience: a.JWT.Audience, AdditionalTypes: &a.JWT.AdditionalTypes}
+		m.Policy = auth.Policy{
+			Issuer:          a.JWT.Issuer,
+			Audience:        a.JWT.Audience,
+			AdditionalTypes: a.JWT.AdditionalTypes,
+			Require:         a.JWT.Require,
+		}
 		var err error
 		if m.Policy.Algorithms, err = auth.ParseAlgorithms(a.JWT.Algorithms); err != nil {
 			m.Policy.Algorithms = 0 // a newer version has written the list, so accept no token
@@ -110,6 +118,8 @@ func (b *AuthBuilder) method(a *routetable.Auth, p *Table) AuthMethod {
 		switch {
 		case a.JWT.Secret != "" && b.SharedSecret != nil:
 			m.Keys = b.SharedSecret(a.JWT.Secret)
+		case a.JWT.FetchesKeys() && b.ProviderKeys != nil:
+			m.Keys = b.ProviderKeys(a.JWT.JWKS, a.JWT.Provider())
 		case a.JWT.Secret == "" && b.Keys != nil:
 			m.Keys = b.Keys(a.JWT.JWKS)
 		}

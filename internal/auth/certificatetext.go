@@ -1,9 +1,11 @@
 package auth
 
 import (
+	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
+	"encoding/base64"
 	"encoding/pem"
 	"fmt"
 	"net/url"
@@ -25,6 +27,19 @@ type lazyText struct {
 	leaf *x509.Certificate
 	once sync.Once
 	text CertificateText
+
+	hashOnce sync.Once
+	hash     string
+}
+
+// thumbprint returns the hash by which a token names the certificate (RFC 8705, section 3.1).
+func (c *Certificate) thumbprint() string {
+	t := c.text
+	t.hashOnce.Do(func() {
+		sum := sha256.Sum256(t.leaf.Raw)
+		t.hash = base64.RawURLEncoding.EncodeToString(sum[:])
+	})
+	return t.hash
 }
 
 // Text describes the certificate.

@@ -17,6 +17,13 @@ var (
 	ErrIssuer     = errors.New("wrong issuer")
 	ErrAudience   = errors.New("wrong audience")
 
+	ErrNoAudience         = errors.New("the provider names no audience")
+	ErrUntyped            = errors.New("the provider names no token type")
+	ErrNoCredential       = errors.New("not a credential")
+	ErrOtherKind          = errors.New("another kind of token than the route accepts")
+	ErrBoundToKey         = errors.New("bound to a key whose proof cannot be checked")
+	ErrBoundToCertificate = errors.New("bound to a certificate that the client has not presented")
+
 	// ErrTooLarge means that a token is longer than MaxTokenSize. It wraps ErrMalformed.
 	ErrTooLarge = fmt.Errorf("%w: the token is too large", ErrMalformed)
 

@@ -75,7 +75,7 @@ func (k *Keys) Verify(cache TokenCache, now time.Time, token []byte, p *Policy) 
 		if t, err = k.verifyNew(now, g, token, p); err != nil {
 			return nil, err
 		}
-		cache.Put(key, t, t.size(), time.Unix(t.expires, 0).Add(Leeway))
+		cache.Put(key, t, t.size(), time.Unix(t.facts.expires, 0).Add(Leeway))
 	}
 	if err := p.check(now, t); err != nil {
 		return nil, err

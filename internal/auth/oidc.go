@@ -15,10 +15,14 @@ func ParseClaims(data []byte) (map[string][]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	return flatten(all), nil
+}
+
+func flatten(all map[string]json.RawMessage) map[string][]string {
 	claims := make(map[string][]string, len(all))
 	wantsAll := func(string) bool { return true }
 	visitClaims("", all, wantsAll, func(path string, value json.RawMessage) { claims[path] = claimValues(value) })
-	return claims, nil
+	return claims
 }
 
 // ParseClientSecret returns the OAuth client secret in the content of a file, without the space around it. It rejects

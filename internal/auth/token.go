@@ -24,12 +24,8 @@ const (
 
 // Token holds the claims of a verified token. It is safe for concurrent use.
 type Token struct {
-	algorithm Algorithm
+	facts     Facts
 	otherType string // see unverifiedToken
-	issuer    string
-	audience  []string
-	expires   int64 // seconds since 1970
-	notBefore int64
 	subject   []string
 	claims    []byte                       // JSON; most claims are never read, so Claim decodes each on first use
 	decoded   atomic.Pointer[decodedClaim] // a list, which is short because the routes name the claims
@@ -42,8 +38,8 @@ type decodedClaim struct {
 }
 
 // Claim returns the values of a claim: one for a string, number or boolean (the last two as
-// written in JSON), and all such elements of an array. It returns nil for an absent claim
-// and for other types. A member of an object is named with dots, as in realm_access.roles.
+// written in JSON), and all such elements of an array. For an object, see memberNames. It returns
+// nil for an absent claim. A member of an object is named with dots, as in realm_access.roles.
 func (t *Token) Claim(name string) []string {
 	if name == "sub" {
 		return t.subject
@@ -137,24 +133,28 @@ func (s *unverifiedToken) parseClaims() (*Token, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Token{algorithm: s.algorithm, otherType: s.otherType, claims: s.claims}
+	t := &Token{facts: Facts{algorithm: s.algorithm}, otherType: s.otherType, claims: s.claims}
 	if value, ok := all["sub"]; ok { // every request needs it for its user
 		t.subject = claimValues(value)
 	}
-	if t.issuer, err = parseString(all["iss"]); err != nil {
+	if t.facts.issuer, err = parseString(all["iss"]); err != nil {
 		return nil, err
 	}
-	if t.audience, err = parseAudience(all["aud"]); err != nil {
+	if t.facts.audience, err = parseAudience(all["aud"]); err != nil {
 		return nil, err
 	}
 	if _, ok := all["exp"]; !ok {
 		return nil, ErrNoExpiry
 	}
-	if t.expires, err = parseNumericDate(all["exp"]); err != nil {
+	if t.facts.expires, err = parseNumericDate(all["exp"]); err != nil {
 		return nil, err
 	}
+	t.facts.caveats = caveatsOf(all, false)
+	if s.algorithm < HS256 && isEmptyResponse(all) { // small services sign such tokens on purpose, with a shared secret
+		t.facts.caveats = &caveats{isMessage: true}
+	}
 	if value, ok := all["nbf"]; ok {
-		t.notBefore, err = parseNumericDate(value)
+		t.facts.notBefore, err = parseNumericDate(value)
 	}
 	return t, err
 }
@@ -192,6 +192,9 @@ func visitClaims(
 
 // claimValues returns the values of a claim as strings.
 func claimValues(value json.RawMessage) []string {
+	if value[0] == '{' {
+		return memberNames(value)
+	}
 	var list []json.RawMessage
 	if json.Unmarshal(value, &list) != nil {
 		list = []json.RawMessage{value}
@@ -209,6 +212,21 @@ func claimValues(value json.RawMessage) []string {
 		}
 	}
 	return all
+}
+
+// memberNames returns the values of a claim that is an object: the names of its members that are objects themselves, as
+// in {"acme": {"id": "7"}}. Other members do not count, because {"admin": false} does not grant admin. The result is
+// never nil, because the claim is present.
+func memberNames(object json.RawMessage) []string {
+	members, _ := parseObject(object) // an object with duplicate names has no values
+	names := []string{}
+	for name, value := range members {
+		if value[0] == '{' {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func parseAudience(value json.RawMessage) ([]string, error) {
@@ -241,9 +259,24 @@ type Policy struct {
 	Audience   string     // must be one of the token's audiences; empty = any
 	Algorithms Algorithms // accepted algorithms
 
-	// AdditionalTypes lists the values of the header typ that are accepted besides JWT and at+jwt. It may be nil. It is
-	// a pointer so that two policies can be compared with ==.
-	AdditionalTypes *[]string
+	// AdditionalTypes lists the values of the header typ that are accepted besides JWT and at+jwt.
+	AdditionalTypes []string
+
+	// Require has the claims that the route requires. Judge reads it only to see whether the route asks for another
+	// kind of token than an access token.
+	Require map[string][]string
+
+	// AllowUntyped accepts an answer of an introspection endpoint that has neither a type nor an audience.
+	AllowUntyped bool
+
+	client *Certificate // see ForClient
+}
+
+// ForClient returns the policy for a request with a client certificate, which may be nil.
+func (p *Policy) ForClient(c *Certificate) Policy {
+	own := *p
+	own.client = c
+	return own
 }
 
 // acceptsType reports whether p accepts a token's otherType. Tokens with another purpose, such as logout tokens, must
@@ -253,26 +286,16 @@ func (p *Policy) acceptsType(otherType string) bool {
 		return true
 	}
 	isListed := func(listed string) bool { return plainType(listed) == otherType }
-	return p.AdditionalTypes != nil && slices.ContainsFunc(*p.AdditionalTypes, isListed)
+	return slices.ContainsFunc(p.AdditionalTypes, isListed)
 }
 
 // check returns nil if p accepts t at now, else the reason.
 func (p *Policy) check(now time.Time, t *Token) error {
-	at := now.Unix()
-	const leeway = int64(Leeway / time.Second)
 	switch {
-	case !p.Algorithms.Has(t.algorithm):
+	case !p.Algorithms.Has(t.facts.algorithm):
 		return ErrAlgorithm
 	case !p.acceptsType(t.otherType):
 		return ErrTokenType
-	case at >= t.expires+leeway:
-		return ErrExpired
-	case at < t.notBefore-leeway:
-		return ErrNotBefore
-	case p.Issuer != "" && t.issuer != p.Issuer:
-		return ErrIssuer
-	case p.Audience != "" && !slices.Contains(t.audience, p.Audience):
-		return ErrAudience
 	}
-	return nil
+	return p.Judge(now, &t.facts)
 }

@@ -2,7 +2,6 @@ package keystore
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -27,16 +26,13 @@ func NewTransport(blocked func(netip.AddrPort) bool) http.RoundTripper {
 
 // NewTransportWithCAs is like NewTransport, but trusts only the CAs in roots. If roots is nil, it trusts the system's CAs.
 func NewTransportWithCAs(blocked func(netip.AddrPort) bool, roots *x509.CertPool) http.RoundTripper {
-	f := newFetcher(blocked)
+	f := newFetcher(blocked).trusting(roots)
 	for _, way := range []http.RoundTripper{f.direct, f.proxied} {
 		t := way.(*http.Transport)
 		// Some servers close an idle connection after five seconds, and a POST that meets the close is not repeated.
 		t.DisableKeepAlives = false
 		t.IdleConnTimeout = 3 * time.Second
 		t.MaxIdleConnsPerHost = 64
-		if roots != nil {
-			t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
-		}
 	}
 	return byProxy{f}
 }

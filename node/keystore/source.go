@@ -10,6 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/internal/files"
+	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
 const (
@@ -28,6 +29,7 @@ const (
 // source is one file or URL. Either keys or users is set.
 type source struct {
 	location string
+	provider loginspec.Provider // how a URL is reached; if it has an issuer, location is its discovery document
 	keys     *auth.Keys
 	users    *auth.Users
 	isShared bool // keys has a shared secret, which never comes from a URL
@@ -57,7 +59,7 @@ func (s *source) name() string {
 	if s.isShared {
 		return sharedPrefix + s.location
 	}
-	return keysPrefix + s.location
+	return keysPrefix + s.identity()
 }
 
 func (s *source) isURL() bool {
@@ -75,7 +77,7 @@ func (s *source) redacted() string {
 
 // copyName is the file in the data directory that keeps the last response of a URL.
 func (s *source) copyName() string {
-	sum := sha256.Sum256([]byte(s.location))
+	sum := sha256.Sum256([]byte(s.identity()))
 	return "jwks-" + hex.EncodeToString(sum[:8]) + ".json"
 }
 

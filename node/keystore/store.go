@@ -41,6 +41,7 @@ type Store struct {
 
 	secrets files.Secrets // finds the secrets that are stored in the mesh
 	wakeup  chan struct{}
+	blocked func(netip.AddrPort) bool
 
 	staleAdded chan struct{} // staleCopies has new entries
 	copyMu     sync.Mutex    // held while copies are written or removed; never taken while mu is held, since a disk can hang
@@ -57,6 +58,7 @@ func New(dir *datadir.Dir, blocked func(netip.AddrPort) bool, log zerolog.Logger
 		dir:         dir,
 		log:         log,
 		fetch:       newFetcher(blocked).fetch,
+		blocked:     blocked,
 		wakeup:      make(chan struct{}, 1),
 		staleAdded:  make(chan struct{}, 1),
 		sources:     map[string]*source{},
@@ -124,7 +126,7 @@ func nameOf(a routetable.Auth) string {
 	case a.JWT != nil && a.JWT.Secret != "":
 		return sharedPrefix + a.JWT.Secret
 	case a.JWT != nil:
-		return keysPrefix + a.JWT.JWKS
+		return keySource(a.JWT.JWKS, a.JWT.Provider()).name()
 	case a.Basic != nil:
 		return usersPrefix + a.Basic.File
 	}
@@ -305,7 +307,7 @@ func (s *Store) refresh(ctx context.Context, source *source) {
 	waiting := source.begin(time.Now())
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	data, err := s.fetch(ctx, source.location)
+	data, err := s.fetchKeys(ctx, source)
 	changed := false
 	if err == nil {
 		changed, err = source.load(data, s.secret)

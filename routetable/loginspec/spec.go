@@ -1,4 +1,5 @@
-// Package loginspec is the configuration of the authentication methods login and introspect.
+// Package loginspec is the configuration of the authentication methods login and introspect, and of the provider that
+// they share with jwt.
 package loginspec
 
 import (
@@ -40,7 +41,7 @@ type Login struct {
 	// Default: `[email, profile]`.
 	Scopes []string `json:"scopes,omitempty"`
 
-	// More query parameters for the provider's login page, such as `prompt`.
+	// More query parameters for the provider's login page, such as `prompt`. The gateway checks that the login meets `acr_values`, `claims`, `max_age` and `prompt: login`.
 	Parameters map[string]string `json:"parameters,omitempty"`
 
 	// The time after which a user has to log in again.
@@ -181,9 +182,9 @@ func visitSecret(visit func(field string, value *string), secret *string) {
 
 // Validate reports every mistake, by the path of its field.
 func (l *Login) Validate(report check.Reporter) {
-	validateClient(report, l.Issuer, l.ClientID, l.ClientSecret)
+	l.Provider().Validate(report)
+	validateClient(report, l.ClientID, l.ClientSecret)
 	validateClaims(report, l.Require, l.Anyone, l.Headers)
-	validateDiscovery(report, l.DiscoveryURL, l.CA)
 	l.validateDomains(report)
 	l.validateTokenHeader(report)
 	if len(l.Require) == 0 && len(l.EmailDomains) == 0 && !l.Anyone {
@@ -257,18 +258,10 @@ func (l *Login) validateTokenHeader(report check.Reporter) {
 	}
 }
 
-func validateDiscovery(report check.Reporter, address, ca string) {
-	if address != "" && !isURL(address) {
-		report("discovery_url", "expected an http:// or https:// URL")
-	}
-	if ca == "secret:" || len(ca) > maxText || strings.Contains(ca, "\n") {
-		report("ca", "expected the path of a PEM file, or secret:NAME")
-	}
-}
-
 // Validate reports every mistake, by the path of its field.
 func (i *Introspect) Validate(report check.Reporter) {
-	validateClient(report, i.Issuer, i.ClientID, i.ClientSecret)
+	i.Provider().Validate(report)
+	validateClient(report, i.ClientID, i.ClientSecret)
 	validateClaims(report, i.Require, i.Anyone, i.Headers)
 	if i.ClientSecret == "" {
 		report("client_secret", "expected the client's secret, or secret:NAME")
@@ -282,7 +275,6 @@ func (i *Introspect) Validate(report check.Reporter) {
 	if i.URL != "" && !isURL(i.URL) {
 		report("url", "expected an http:// or https:// URL")
 	}
-	validateDiscovery(report, i.DiscoveryURL, i.CA)
 	if i.URL != "" && i.DiscoveryURL != "" {
 		report("discovery_url", "cannot be combined with url, because no discovery document is read then")
 	}
@@ -291,13 +283,7 @@ func (i *Introspect) Validate(report check.Reporter) {
 	}
 }
 
-func validateClient(report check.Reporter, issuer, id, secret string) {
-	base, _, isDocument := strings.Cut(issuer, "/.well-known/")
-	if !isURL(issuer) || strings.ContainsAny(issuer, "?#") {
-		report("issuer", "expected a URL without a query, such as https://id.example.com, got %q", issuer)
-	} else if isDocument {
-		report("issuer", "expected the issuer and not its discovery document: write %s", base)
-	}
+func validateClient(report check.Reporter, id, secret string) {
 	if !isText(id) {
 		report("client_id", "expected the ID of the client that is registered at the provider")
 	}

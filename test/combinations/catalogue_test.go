@@ -317,6 +317,12 @@ func authentication() []*entry {
 		Stranger:    func(r *request) { r.with("authorization", "Bearer a.b.c") },
 		Effect:      authenticates(""),
 	}, {
+		Name:        "jwt-discovery",
+		Route:       `auth: [{jwt: {issuer: "$PROVIDER", discovery_url: "$PROVIDER_TLS/.well-known/openid-configuration", ca: "$SECURE_CA", audience: site, algorithms: [ES256]}}]`,
+		Credentials: withToken,
+		Stranger:    func(r *request) { r.with("authorization", "Bearer a.b.c") },
+		Effect:      authenticates(""),
+	}, {
 		Name:        "jwt-secret",
 		Route:       `auth: [{jwt: {secret: "secret:jwt-key", issuer: "$PROVIDER", algorithms: [HS256]}}]`,
 		Credentials: func(p *probe, r *request) { r.with("authorization", "Bearer "+p.mesh.provider.SharedTokens[r.user]) },

@@ -87,7 +87,7 @@ func startMesh(t *testing.T) *mesh {
 	t.Helper()
 	needs.LoopbackAddresses(t)
 	issuer := oidctest.Start(t, users()...)
-	return startMeshOf(t, program(t), issuer, startServices(t, issuer.URL))
+	return startMeshOf(t, program(t), issuer, startServices(t, issuer))
 }
 
 // startMeshOf starts a mesh of the program meshgw, in front of services that other meshes may use too.

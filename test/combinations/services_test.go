@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/meshgw/meshgw/test/oidctest"
 	"github.com/meshgw/meshgw/test/rig"
 )
 
@@ -64,7 +65,7 @@ type services struct {
 	asked   sync.Map        // the names that nodes have asked about for tls_ask
 }
 
-func startServices(t *testing.T, issuer string) *services {
+func startServices(t *testing.T, issuer *oidctest.Provider) *services {
 	t.Helper()
 	s := &services{calls: map[string][]call{}, checked: map[string]bool{}}
 	dir := t.TempDir()
@@ -86,7 +87,7 @@ func startServices(t *testing.T, issuer string) *services {
 		"$STOPPED", fmt.Sprint("http://127.0.0.1:", rig.FreePort(t)),
 		"$SECURE_CA", writeFile(t, dir, "ca.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})),
 		"$SECURE", secure.URL,
-		"$PROVIDER", issuer,
+		"$PROVIDER_TLS", issuer.SecureURL, "$PROVIDER", issuer.URL,
 		"$PASSWORDS", writePasswords(t, dir),
 		"$FILES", writeSite(t),
 		"$TEXT", text(),

@@ -29,6 +29,7 @@ const SharedSecret = "the provider and the mesh share this secret"
 // Provider is a running OpenID Connect provider.
 type Provider struct {
 	URL          string            // the issuer
+	SecureURL    string            // serves the same over HTTPS, with the certificate of package httptest
 	Tokens       map[string]string // a JWT for each user
 	SharedTokens map[string]string // a JWT for each user that is signed with SharedSecret
 
@@ -68,6 +69,9 @@ func Start(t *testing.T, users ...string) *Provider {
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	p.URL = server.URL
+	secure := httptest.NewTLSServer(mux)
+	t.Cleanup(secure.Close)
+	p.SecureURL = secure.URL
 	shared, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: []byte(SharedSecret)}, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -79,10 +83,14 @@ func Start(t *testing.T, users ...string) *Provider {
 	return p
 }
 
-func (p *Provider) describe(*http.Request) any {
+func (p *Provider) describe(r *http.Request) any {
+	base := p.URL
+	if r.TLS != nil {
+		base = p.SecureURL
+	}
 	return object{
-		"issuer": p.URL, "authorization_endpoint": p.URL + "/authorize", "token_endpoint": p.URL + "/token", "jwks_uri": p.URL + "/keys",
-		"introspection_endpoint": p.URL + "/introspect", "id_token_signing_alg_values_supported": []string{"ES256"},
+		"issuer": p.URL, "authorization_endpoint": base + "/authorize", "token_endpoint": base + "/token", "jwks_uri": base + "/keys",
+		"introspection_endpoint": base + "/introspect", "id_token_signing_alg_values_supported": []string{"ES256"},
 	}
 }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
 // credentials are an issuer and a password file that a gateway has read.
@@ -38,6 +39,8 @@ func (c *credentials) Keys(source string) *auth.Keys {
 	}
 	return &c.keys
 }
+
+func (c *credentials) ProviderKeys(string, loginspec.Provider) *auth.Keys { return &c.keys }
 
 func (c *credentials) Users(file string) *auth.Users {
 	if file == "absent" {

@@ -52,15 +52,12 @@ func (f *logins) backchannel(x *exchange.Exchange, methods []*method) *feature.R
 
 // keysOfLogoutToken verifies a logout token, and returns the keys of the logins that it ends.
 func (f *logins) keysOfLogoutToken(methods []*method, raw string) ([]string, error) {
-	parts := strings.Split(raw, ".")
-	if len(parts) != 3 {
+	if strings.Count(raw, ".") != 2 {
 		return nil, errors.New("expected a signed JWT in the form field logout_token")
 	}
-	payload, _ := encoding.DecodeString(parts[1])
-	// The unverified claims only choose the client that verifies the token.
-	unverified, _ := auth.ParseClaims(payload)
+	unverified := unverifiedClaims(raw) // they only choose the client that verifies the token
 	at := slices.IndexFunc(methods, func(m *method) bool {
-		return slices.Contains(unverified["iss"], m.issuer) && slices.Contains(unverified["aud"], m.id)
+		return slices.Contains(unverified["iss"], m.Issuer) && slices.Contains(unverified["aud"], m.id)
 	})
 	if at < 0 {
 		return nil, errors.New("no route of this host has its issuer and audience")

@@ -1,6 +1,7 @@
 package login
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -8,7 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,7 +18,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
-	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/internal/state/rotating"
 )
 
@@ -112,7 +111,7 @@ func (f *logins) complete(x *exchange.Exchange, a attempt, query url.Values) (fi
 	if err := checkAnswer(p, query); err != nil {
 		return nil, err
 	}
-	s, idToken, err := m.redeem(p, query.Get("code"), a)
+	s, err := m.redeem(p, query.Get("code"), a)
 	if err == nil {
 		fields, err = m.sessionCookie(x, s)
 	}
@@ -125,9 +124,6 @@ func (f *logins) complete(x *exchange.Exchange, a attempt, query url.Values) (fi
 	if m.rules.DistrustsEmail(s.Claims) && slices.Contains(m.needed, "email") {
 		f.node.Log.Warn().Str("route", m.rule.Name).Str("user", s.Claims.first("sub")).
 			Msg("ignored an email address that the login provider has not verified; allow_unverified_email accepts such addresses")
-	}
-	if hint := m.seal(idToken, "hint", m.scope, string(m.site(x))); len(hint) <= maxCookieValue {
-		fields = m.hintCookie(x).set(fields, x, hint, m.lifetime)
 	}
 	return fields, nil
 }
@@ -157,8 +153,8 @@ func checkAnswer(p *provider, query url.Values) error {
 	return nil
 }
 
-// redeem exchanges a code for a session. It also returns the ID token.
-func (m *method) redeem(p *provider, code string, a attempt) (s *session, idToken string, err error) {
+// redeem exchanges a code for a session.
+func (m *method) redeem(p *provider, code string, a attempt) (*session, error) {
 	ctx, cancel := p.context()
 	defer cancel()
 	token, err := m.requestTokens(p, func(config *oauth2.Config) (*oauth2.Token, error) {
@@ -167,61 +163,37 @@ func (m *method) redeem(p *provider, code string, a attempt) (s *session, idToke
 	})
 	if isRefusal(err) && refusalCode(err) != "" { // any client can send a wrong code
 		const format = "the code was not accepted for the redirect URI %s: %v"
-		return nil, "", stale(fmt.Sprintf(format, a.RedirectURI, describeTokenError(err)))
+		return nil, stale(fmt.Sprintf(format, a.RedirectURI, describeTokenError(err)))
 	}
 	if err != nil {
-		return nil, "", describeTokenError(err)
+		return nil, describeTokenError(err)
 	}
-	idToken, _ = token.Extra("id_token").(string)
+	idToken, _ := token.Extra("id_token").(string)
 	if idToken == "" {
-		return nil, "", errors.New("the provider sent no ID token: allow the scope openid for the client")
+		return nil, errors.New("the provider sent no ID token: allow the scope openid for the client")
 	}
 	all, err := m.verify(ctx, p, idToken)
 	if err == nil {
-		err = m.checkFreshness(all, a)
+		err = cmp.Or(m.checkFreshness(all, a), m.checkStrength(all))
 	}
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	needed := m.inUse.Load().claims[m.name]
 	said, err := p.consult(ctx, token, all, all.first("sub"), slices.Concat(needed, userClaims()))
-	s = &session{ID: rand.Text(), identity: newIdentity(said, needed)}
-	// At a login, only a failure of the UserInfo endpoint leaves a claim unconfirmed.
+	s := &session{ID: rand.Text(), identity: newIdentity(said, needed), IDToken: idToken}
+	// At a login, only an outage of the UserInfo endpoint leaves a claim unconfirmed.
 	if m.needsConfirmation(s) {
-		return nil, "", err
+		return nil, err
+	}
+	if err != nil && m.rules.Denial(s.Claims) != "" {
+		m.node.Log.Warn().Err(err).Str("route", m.rule.Name).Str("user", s.Claims.first("sub")).
+			Msg("only the claims of the ID token count for this login, and they do not admit the user")
 	}
 	m.recordUserInfo(s, err)
 	m.takeTokens(s, token)
 	// A logout at a node whose clock is ahead must not end this later login.
 	s.Started = max(m.node.Now().UnixMilli(), m.ended.latest(m.endKeys(s))+1)
 	s.End = s.Started + m.lifetime.Milliseconds()
-	return s, idToken, nil
-}
-
-// checkFreshness checks that an ID token was issued for this attempt. If the route sends max_age, it also checks the
-// time of the user's authentication, because the user can remove that parameter from the address bar (OpenID Connect
-// Core, section 3.1.3.7).
-func (m *method) checkFreshness(idToken claims, a attempt) error {
-	if idToken.first("nonce") != a.Nonce {
-		return errors.New("the nonce of the ID token is not that of this login")
-	}
-	maxAge, hasMaxAge := number(m.spec.Parameters["max_age"])
-	authenticated, hasTime := number(idToken.first("auth_time"))
-	begun := time.UnixMilli(a.End).Add(-attemptLifetime)
-	switch {
-	case !hasMaxAge:
-	case !hasTime:
-		return errors.New("the ID token lacks the claim auth_time, which the parameter max_age requires")
-	case authenticated+maxAge < float64(begun.Add(-auth.Leeway).Unix()):
-		return answerError{
-			status: http.StatusForbidden,
-			reason: "the user's last authentication at the provider is older than max_age allows",
-		}
-	}
-	return nil
-}
-
-func number(text string) (float64, bool) {
-	n, err := strconv.ParseFloat(text, 64)
-	return n, err == nil
+	return s, nil
 }

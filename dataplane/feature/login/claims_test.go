@@ -258,3 +258,19 @@ func TestAnAddressThatUserInfoHasVerifiedOutlastsItsOutage(t *testing.T) {
 		s.expect("/", 200, "user=ann@example.com.")
 	}
 }
+
+func TestAUserWithoutGroupsIsDeniedIfUserInfoRejectsTheAccessToken(t *testing.T) {
+	s := newSite(t, wiki)
+	s.change(func() { delete(s.claims, "groups") })
+	s.answer("/userinfo", 401, "")
+	s.open("/", 403, "lacks the claim groups")
+}
+
+func TestAClaimThatIsAnObjectIsNotCalledMissing(t *testing.T) {
+	s := newSite(t, wiki)
+	s.set("groups", map[string]any{"staff": false})
+	s.open("/", 403, "has an object in the claim groups")
+	s.forgetCookies()
+	s.set("groups", map[string]any{"staff": map[string]any{"id": "7"}})
+	s.open("/", 200, "ann")
+}

@@ -1,11 +1,14 @@
 package login
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"golang.org/x/oauth2"
@@ -19,39 +22,36 @@ import (
 type client struct {
 	*logins
 	source
-	rule         *routetable.CompiledRoute
-	kind         string // the method's key in the route file
-	id           string
-	secretRef    string // the secret itself, secret:NAME, or empty
-	url          string // the introspection endpoint, if the route names it
-	discoveryURL string // the discovery document, if the route names it
+	rule      *routetable.CompiledRoute
+	kind      string // the method's key in the route file
+	id        string
+	secretRef string // the secret itself, secret:NAME, or empty
+	url       string // the introspection endpoint, if the route names it
 }
 
 func (f *logins) loginClient(rule *routetable.CompiledRoute, l *loginspec.Login) client {
 	return client{
-		logins:       f,
-		source:       source{l.Issuer, cmp.Or(l.DiscoveryURL, documentURL(l.Issuer)), l.CA},
-		rule:         rule,
-		kind:         "login",
-		id:           l.ClientID,
-		secretRef:    l.ClientSecret,
-		discoveryURL: l.DiscoveryURL,
+		logins:    f,
+		source:    sourceOf(l.Provider()),
+		rule:      rule,
+		kind:      "login",
+		id:        l.ClientID,
+		secretRef: l.ClientSecret,
 	}
 }
 
 func (f *logins) introspectionClient(rule *routetable.CompiledRoute, i *loginspec.Introspect) client {
 	c := client{
-		logins:       f,
-		source:       source{issuer: i.Issuer, ca: i.CA},
-		rule:         rule,
-		kind:         "introspect",
-		id:           i.ClientID,
-		secretRef:    i.ClientSecret,
-		url:          i.URL,
-		discoveryURL: i.DiscoveryURL,
+		logins:    f,
+		source:    sourceOf(i.Provider()),
+		rule:      rule,
+		kind:      "introspect",
+		id:        i.ClientID,
+		secretRef: i.ClientSecret,
+		url:       i.URL,
 	}
-	if i.URL == "" {
-		c.document = cmp.Or(i.DiscoveryURL, documentURL(i.Issuer))
+	if i.URL != "" {
+		c.document = ""
 	}
 	return c
 }
@@ -64,7 +64,7 @@ func (c client) key() callKey { return callKey{c.source, c.id, c.kind} }
 func (c client) secret() (found auth.ClientSecret, err error) {
 	name, isRef := strings.CutPrefix(c.secretRef, "secret:")
 	if !isRef {
-		return auth.ClientSecret{Issuer: c.issuer, Secret: c.secretRef}, nil
+		return auth.ClientSecret{Issuer: c.Issuer, Secret: c.secretRef}, nil
 	}
 	content, program, ok := c.cfg.Secret(name)
 	if !ok {
@@ -78,8 +78,8 @@ func (c client) secret() (found auth.ClientSecret, err error) {
 	case err != nil:
 		return found, fmt.Errorf("secret %s: %w", name, err)
 	case stored.Issuer == "":
-	case c.discoveryURL != "": // the document decides where the secret goes
-		if originOf(c.discoveryURL) != originOf(stored.Issuer) {
+	case c.DiscoveryURL != "": // the document decides where the secret goes
+		if originOf(c.DiscoveryURL) != originOf(stored.Issuer) {
 			return found, fmt.Errorf(
 				"secret %s is only for %.200q, and discovery_url names another server: store the secret again with --issuer %s",
 				name,
@@ -87,13 +87,13 @@ func (c client) secret() (found auth.ClientSecret, err error) {
 				c.secretOwner(),
 			)
 		}
-	case documentURL(stored.Issuer) != documentURL(c.issuer):
+	case documentURL(stored.Issuer) != documentURL(c.Issuer):
 		return found, fmt.Errorf(
 			"secret %s is only for the issuer %.200q: correct issuer, or store the secret again with another --issuer",
 			name,
 			stored.Issuer,
 		)
-	case c.url != "" && originOf(c.url) != originOf(c.issuer):
+	case c.url != "" && originOf(c.url) != originOf(c.Issuer):
 		return found, fmt.Errorf(
 			"secret %s is only for its issuer, so url must have the scheme, host and port of the issuer",
 			name,
@@ -104,10 +104,10 @@ func (c client) secret() (found auth.ClientSecret, err error) {
 
 // secretOwner returns the value of --issuer with which the client's secret should be stored.
 func (c client) secretOwner() string {
-	if c.discoveryURL != "" {
-		return originOf(c.discoveryURL)
+	if c.DiscoveryURL != "" {
+		return originOf(c.DiscoveryURL)
 	}
-	return c.issuer
+	return c.Issuer
 }
 
 // hasProgramsSecret reports whether a program has stored the client secret, so that an operator should not replace it.
@@ -157,6 +157,63 @@ func (c client) withSecret(p *provider, call func(secret string, inBody bool) er
 	return err
 }
 
+// postForm sends a form with the client's credentials to an endpoint, and returns the body of the answer. Any status
+// but 200 is an *oauth2.RetrieveError.
+func (c client) postForm(ctx context.Context, p *provider, endpoint string, form url.Values) (body []byte, err error) {
+	err = c.withSecret(p, func(secret string, inBody bool) error {
+		form := maps.Clone(form)
+		if inBody {
+			form.Set("client_id", c.id)
+		}
+		if inBody && secret != "" {
+			form.Set("client_secret", secret)
+		}
+		request, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, strings.NewReader(form.Encode()))
+		if err != nil {
+			return errors.New("the URL is malformed")
+		}
+		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		request.Header.Set("Accept", "application/json")
+		if !inBody {
+			request.SetBasicAuth(url.QueryEscape(c.id), url.QueryEscape(secret)) // RFC 6749, section 2.3.1
+		}
+		body, err = p.send(request)
+		return err
+	})
+	return body, err
+}
+
+// send makes one attempt for postForm.
+func (p *provider) send(request *http.Request) ([]byte, error) {
+	response, err := p.http.Do(request)
+	if err != nil {
+		return nil, errors.New(causeOf(err))
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxIntrospection))
+	switch {
+	case response.StatusCode == http.StatusUnauthorized: // RFC 7662, section 2.3
+		return nil, &oauth2.RetrieveError{Response: response, ErrorCode: "invalid_client"}
+	case response.StatusCode != http.StatusOK:
+		answer, _ := auth.ParseClaims(body) // the body may be anything
+		return nil, &oauth2.RetrieveError{Response: response, ErrorCode: claims(answer).first("error")}
+	}
+	return body, err
+}
+
+// describeFormError describes an error of postForm without the body of the response. name is that of the endpoint.
+func describeFormError(name string, err error) error {
+	refusal, isAnswer := errors.AsType[*oauth2.RetrieveError](err)
+	switch {
+	case blamesClient(err):
+		const format = "the %s endpoint answered with status %d; check client_id and client_secret"
+		return fmt.Errorf(format, name, refusal.Response.StatusCode)
+	case isAnswer:
+		return fmt.Errorf("the %s endpoint answered with status %d", name, refusal.Response.StatusCode)
+	}
+	return fmt.Errorf("the %s endpoint failed: %w", name, err)
+}
+
 // outageError marks a failure that says nothing about the user.
 type outageError struct{ error }
 
@@ -167,12 +224,26 @@ func isOutage(err error) bool {
 		return status >= 500 ||
 			status == http.StatusTooManyRequests ||
 			status == http.StatusRequestTimeout ||
-			blamesClient(err)
+			blamesClient(err) ||
+			comesFromProxy(refusal)
 	}
 	_, isMarked := errors.AsType[outageError](err)
 	_, isUnanswered := errors.AsType[*url.Error](err)
-	// Package oauth2 has no type for a response that breaks off.
-	return isMarked || isUnanswered || strings.HasPrefix(err.Error(), "oauth2: cannot fetch token")
+	// Package oauth2 has no types for a response that breaks off, or that is a maintenance page.
+	return isMarked ||
+		isUnanswered ||
+		strings.HasPrefix(err.Error(), "oauth2: cannot fetch token") ||
+		strings.HasPrefix(err.Error(), "oauth2: cannot parse json")
+}
+
+// comesFromProxy reports whether a response has neither the status nor the error code of a refusal. A proxy answers
+// with 404 or a redirect while the provider behind it restarts, and its body may have an error code of its own.
+func comesFromProxy(e *oauth2.RetrieveError) bool {
+	statuses := []int{http.StatusOK, http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden}
+	codes := []string{
+		"invalid_request", "invalid_grant", "invalid_scope", "invalid_token", "unsupported_grant_type", "access_denied",
+	}
+	return !slices.Contains(statuses, e.Response.StatusCode) && !slices.Contains(codes, e.ErrorCode)
 }
 
 // isRefusal reports whether the provider has answered with an error that is not an outage. Providers agree neither on

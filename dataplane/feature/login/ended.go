@@ -68,7 +68,7 @@ func (c client) endKeys(s *session) []string {
 }
 
 // claimKey returns the key for the logins of this client that have a claim.
-func (c client) claimKey(claim, value string) string { return endKey(claim, c.issuer, c.id, value) }
+func (c client) claimKey(claim, value string) string { return endKey(claim, c.Issuer, c.id, value) }
 
 // userKey returns the key for a user's logins at all providers.
 func userKey(user string) string { return endKey("user", strings.ToLower(user)) }

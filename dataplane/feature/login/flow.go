@@ -159,7 +159,7 @@ func (m *method) begin(x *exchange.Exchange, path, try string) ([]message.Field,
 		RedirectURL: a.RedirectURI,
 	}
 	options := []oauth2.AuthCodeOption{oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier)}
-	for name, value := range m.spec.Parameters {
+	for name, value := range m.parameters {
 		options = append(options, oauth2.SetAuthURLParam(name, value))
 	}
 	fields := message.Append(nil, "location", []byte(config.AuthCodeURL(state, options...)))

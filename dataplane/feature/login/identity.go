@@ -30,8 +30,7 @@ type identity struct {
 type statements struct {
 	idToken        claims // nil if there is no new ID token
 	userInfo       claims // nil if the endpoint was not asked, or has failed
-	userInfoFailed bool
-	userInfoIsDown bool // the endpoint has not rejected the access token, so a later call may get an answer
+	userInfoIsDown bool   // the endpoint has not rejected the access token, so a later call may get an answer
 }
 
 // leavesOpen reports whether an ID token lacks something that the UserInfo endpoint may have. idToken may be nil.
@@ -57,7 +56,7 @@ func newIdentity(said statements, needed []string) identity {
 			first.Claims[name] = nil
 		}
 	}
-	if said.userInfoFailed { // UserInfo might have supplied any claim that the ID token lacks
+	if said.userInfoIsDown { // UserInfo might have supplied any claim that the ID token lacks
 		first.FromUserInfo = needed
 	}
 	return first.updated(said)
@@ -150,8 +149,8 @@ func (c sourcedClaim) updated(name string, said statements) sourcedClaim {
 		return c
 	case isInUserInfo:
 		return sourcedClaim{values: inUserInfo, isFromUserInfo: true}
-	case isInIDToken: // an empty list
-		return sourcedClaim{}
+	case isInIDToken: // an empty list, or an object without values
+		return sourcedClaim{values: inIDToken}
 	case c.isFromUserInfo && said.userInfo != nil:
 		return sourcedClaim{isFromUserInfo: true}
 	case !c.isFromUserInfo && (said.idToken == nil || len(c.values) == 0):

@@ -2,19 +2,13 @@ package login
 
 import (
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"net/url"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"golang.org/x/oauth2"
 	"golang.org/x/sync/singleflight"
 
 	"github.com/meshgw/meshgw/dataplane/credentials"
@@ -33,6 +27,7 @@ const (
 	maxIntrospections = 64          // calls that a route has in progress; invented tokens must not flood the provider
 	waitForTurn       = time.Second // how long a request waits if that many calls are in progress
 	maxIntrospection  = 64 << 10    // bytes of an answer
+	factsSize         = 80          // bytes of an auth.Facts
 )
 
 var errBusy = errors.New("too many introspections are in progress")
@@ -42,6 +37,7 @@ type introspector struct {
 	client
 	policy
 	spec    *loginspec.Introspect
+	accepts auth.Policy
 	keepFor time.Duration
 	scope   [sha256.Size]byte // routes with the same scope share the answers in the cache
 	turns   chan struct{}     // a semaphore
@@ -51,9 +47,15 @@ type introspector struct {
 func (f *logins) newIntrospector(rule *routetable.CompiledRoute, spec *loginspec.Introspect) *introspector {
 	rules := credentials.ClaimRules{Require: spec.Require, AllowUnverifiedEmail: spec.AllowUnverifiedEmail}
 	in := &introspector{
-		client:  f.introspectionClient(rule, spec),
-		policy:  newPolicy(rules, spec.Headers),
-		spec:    spec,
+		client: f.introspectionClient(rule, spec),
+		policy: newPolicy(rules, spec.Headers),
+		spec:   spec,
+		accepts: auth.Policy{
+			Issuer:       spec.Issuer,
+			Audience:     spec.Audience,
+			Require:      spec.Require,
+			AllowUntyped: spec.AllowUntypedTokens,
+		},
 		keepFor: defaultCache,
 		turns:   make(chan struct{}, maxIntrospections),
 	}
@@ -80,9 +82,9 @@ func (in *introspector) Authenticate(x *exchange.Exchange) *feature.AuthError {
 		}
 	}
 	if len(token) > auth.MaxTokenSize {
-		return invalidToken(x, fmt.Sprintf("The token is larger than the limit of %d KiB.", auth.MaxTokenSize>>10))
+		return invalidToken(x, credentials.ExplainRefusal(auth.ErrTooLarge))
 	}
-	c, err := in.claimsOf(token)
+	answer, err := in.answerFor(token)
 	switch {
 	case errors.Is(err, errBusy):
 		return &feature.AuthError{
@@ -94,10 +96,20 @@ func (in *introspector) Authenticate(x *exchange.Exchange) *feature.AuthError {
 		}
 	case err != nil:
 		return unavailable("The provider cannot be asked about the token. `meshgw status` has the reason.")
+	case !answer.isActive():
+		return invalidToken(
+			x,
+			"The token is not active: it is unknown, expired or revoked, or the provider does not let this client ask about it.",
+		)
 	}
-	if why := in.whyInvalid(c); why != "" {
-		return invalidToken(x, why)
+	accepts := in.accepts.ForClient(x.ClientCert)
+	if err := accepts.Judge(in.node.Now(), answer.facts); err != nil {
+		if errors.Is(err, auth.ErrBoundToCertificate) && x.ForeignCert { // a new connection can present the certificate
+			return &feature.AuthError{Rank: feature.NotAllowed, Error: exchange.Misdirected()}
+		}
+		return invalidToken(x, credentials.ExplainRefusal(err))
 	}
+	c := answer.claims
 	x.User = message.UnsafeBytes(c.first("sub"))
 	denied := in.admit(x, c, "The token")
 	if denied != nil {
@@ -113,153 +125,68 @@ func invalidToken(x *exchange.Exchange, why string) *feature.AuthError {
 	}
 }
 
-// whyInvalid returns why the provider's answer does not describe an access token for this route, or the empty string.
-func (in *introspector) whyInvalid(c claims) string {
-	isOtherThan := func(claim string, allowed ...string) bool {
-		value := c.first(claim)
-		return value != "" && !slices.ContainsFunc(allowed, func(a string) bool { return strings.EqualFold(a, value) })
-	}
-	_, isBound := c["cnf"]
-	switch {
-	case !isActive(c):
-		return "The token is not active: it is unknown, expired or revoked."
-	case hasPassed(c.first("exp"), in.node.Now()):
-		return "The token has expired."
-	case isOtherThan("token_type", "bearer", "access_token"),
-		isOtherThan("token_use", "access_token", "access"),
-		isBound:
-		return "The token is not a bearer access token."
-	case len(c["iss"]) > 0 && c.first("iss") != in.issuer,
-		in.spec.Audience != "" && len(c["aud"]) > 0 && !slices.Contains(c["aud"], in.spec.Audience):
-		return "The issuer or audience of the token does not match this route."
-	case in.spec.AllowUntypedTokens:
-	case in.spec.Audience != "" && len(c["aud"]) == 0:
-		return "The provider names no audience for the token. If it never does, the route needs allow_untyped_tokens."
-	case in.spec.Audience == "" && c.first("token_type") == "" && c.first("token_use") == "":
-		// Providers also call a refresh token active, and give it no type.
-		return "The provider does not say that the token is an access token. If it never says so, the route needs an audience or allow_untyped_tokens."
-	}
-	return ""
+// introspection is the provider's answer about a token. Its zero value describes a token that is not active.
+type introspection struct {
+	claims claims
+	facts  *auth.Facts
 }
 
-func isActive(c claims) bool { return c.first("active") == "true" }
+func (i introspection) isActive() bool { return i.claims.first("active") == "true" }
 
-// hasPassed reports whether a time in seconds since 1970 has passed. A missing time has not passed.
-func hasPassed(seconds string, now time.Time) bool {
-	if seconds == "" {
-		return false
-	}
-	n, err := strconv.ParseFloat(seconds, 64)
-	return err != nil || n <= float64(now.Unix())
-}
-
-// claimsOf returns the provider's answer about a token. Concurrent requests with the same token share one call. Only
+// answerFor returns the provider's answer about a token. Concurrent requests with the same token share one call. Only
 // active tokens are cached, so that invented tokens cannot push them out.
-func (in *introspector) claimsOf(token []byte) (claims, error) {
+func (in *introspector) answerFor(token []byte) (introspection, error) {
 	var key [2 * sha256.Size]byte
 	sum := auth.HashKey(token)
 	copy(key[copy(key[:], in.scope[:]):], sum[:])
-	if c, ok := in.tokens.Get(key[:], in.node.Now()); ok {
-		return c, nil
+	if answer, ok := in.tokens.Get(key[:], in.node.Now()); ok {
+		return answer, nil
 	}
 	name := string(key[:])
-	answer, err, _ := in.asking.Do(name, func() (any, error) {
+	shared, err, _ := in.asking.Do(name, func() (any, error) {
 		select {
 		case in.turns <- struct{}{}:
 			defer func() { <-in.turns }()
 		case <-time.After(waitForTurn):
-			return claims(nil), errBusy
+			return introspection{}, errBusy
 		}
-		c, err := in.ask(string(token))
+		answer, err := in.ask(string(token))
 		in.count("introspection", err == nil)
 		in.providers.record(in.client, err)
-		if isActive(c) && in.keepFor > 0 {
-			in.tokens.Put([]byte(name), c, c.size(), in.node.Now().Add(in.keepFor))
+		if answer.isActive() && in.keepFor > 0 {
+			in.tokens.Put([]byte(name), answer, answer.claims.size()+factsSize, in.node.Now().Add(in.keepFor))
 		}
-		return c, err
+		return answer, err
 	})
-	return answer.(claims), err
+	return shared.(introspection), err
 }
 
-func (in *introspector) ask(token string) (claims, error) {
+func (in *introspector) ask(token string) (introspection, error) {
 	p, err := in.providers.get(in.source)
 	if err != nil {
-		return nil, err
+		return introspection{}, err
 	}
 	if in.url == "" && p.IntrospectionURL == "" {
-		return nil, errors.New("the discovery document names no introspection endpoint: set url")
+		return introspection{}, errors.New("the discovery document names no introspection endpoint: set url")
 	}
 	ctx, cancel := p.context()
 	defer cancel()
-	var body []byte
-	err = in.withSecret(p, func(secret string, inBody bool) (err error) {
-		body, err = in.post(ctx, p, token, secret, inBody)
-		return err
-	})
-	refusal, isAnswer := errors.AsType[*oauth2.RetrieveError](err)
-	switch {
-	case refusalCode(err) == "unsupported_token_type":
-		return nil, nil // some providers say so about a JWT, which any client can send
-	case blamesClient(err):
-		return nil, fmt.Errorf("the introspection endpoint answered with status %d; check client_id and client_secret",
-			refusal.Response.StatusCode)
-	case isAnswer:
-		return nil, fmt.Errorf("the introspection endpoint answered with status %d", refusal.Response.StatusCode)
-	case err != nil:
-		return nil, err
+	form := url.Values{"token": {token}, "token_type_hint": {"access_token"}}
+	body, err := in.postForm(ctx, p, cmp.Or(in.url, p.IntrospectionURL), form)
+	if refusalCode(err) == "unsupported_token_type" {
+		return introspection{}, nil // some providers say so about a JWT, which any client can send
 	}
-	c, err := auth.ParseClaims(body)
+	if err != nil {
+		return introspection{}, describeFormError("introspection", err)
+	}
+	c, facts, err := auth.ParseIntrospection(body)
 	if err != nil || len(c["active"]) != 1 {
-		return nil, errors.New(
+		return introspection{}, errors.New(
 			"the answer of the introspection endpoint is not a JSON object of up to 64 KiB with the member active",
 		)
 	}
 	if len(c["scope"]) == 1 {
 		c["scope"] = strings.Fields(c["scope"][0])
 	}
-	return c, nil
-}
-
-// post returns the body of the endpoint's answer. Any status but 200 is an *oauth2.RetrieveError.
-func (in *introspector) post(
-	ctx context.Context,
-	p *provider,
-	token, secret string,
-	secretInBody bool,
-) ([]byte, error) {
-	form := url.Values{"token": {token}, "token_type_hint": {"access_token"}}
-	if secretInBody {
-		form.Set("client_id", in.id)
-		form.Set("client_secret", secret)
-	}
-	request, err := http.NewRequestWithContext(
-		ctx,
-		http.MethodPost,
-		cmp.Or(in.url, p.IntrospectionURL),
-		strings.NewReader(form.Encode()),
-	)
-	if err != nil {
-		return nil, errors.New("the URL of the introspection endpoint is malformed")
-	}
-	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	request.Header.Set("Accept", "application/json")
-	if !secretInBody {
-		request.SetBasicAuth(url.QueryEscape(in.id), url.QueryEscape(secret)) // RFC 6749, section 2.3.1
-	}
-	response, err := p.http.Do(request)
-	if err != nil {
-		return nil, fmt.Errorf("the introspection endpoint failed: %s", causeOf(err))
-	}
-	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxIntrospection))
-	switch {
-	case response.StatusCode == http.StatusUnauthorized: // RFC 7662, section 2.3
-		return nil, &oauth2.RetrieveError{Response: response, ErrorCode: "invalid_client"}
-	case response.StatusCode != http.StatusOK:
-		answer, _ := auth.ParseClaims(body) // the body may be anything
-		return nil, &oauth2.RetrieveError{Response: response, ErrorCode: claims(answer).first("error")}
-	case err != nil:
-		return nil, fmt.Errorf("the introspection endpoint failed: %w", err)
-	}
-	return body, nil
+	return introspection{c, facts}, nil
 }

@@ -1,8 +1,9 @@
 // Package login has the authentication methods login and introspect, which rely on an OpenID Connect provider.
 //
 // A login is a sealed cookie (session.go, cookies.go), so any node can accept it (method.go). flow.go takes a browser
-// to the provider, callback.go receives it back, and pages.go shows it what has gone wrong. identity.go decides what
-// the provider's answers mean for the user's claims. One node refreshes a login's token (refresh.go). A logout
+// to the provider, callback.go receives it back, and pages.go shows it what has gone wrong. strength.go checks that a
+// login is as strong as the route has asked for, and identity.go decides what the provider's answers mean for the
+// user's claims. One node refreshes a login's token (refresh.go). A logout
 // (logout.go) adds to a replicated list (ended.go). introspect.go asks the provider about opaque tokens.
 package login
 
@@ -75,7 +76,7 @@ type logins struct {
 	inUse     atomic.Pointer[registry]
 
 	sessions  *feature.Cache[*openedSession] // by the value of the cookie
-	tokens    *feature.Cache[claims]         // the active tokens of introspect
+	tokens    *feature.Cache[introspection]  // the active tokens of introspect
 	logouts   *feature.Cache[int]            // how often each user has logged out at this node in this hour
 	links     *feature.Cache[string]         // the long paths that logins return to, by destination.Link
 	asked     renewals                       // the refreshes that requests to this node have needed
@@ -94,7 +95,7 @@ func New(node *feature.Host, cfg Config) feature.Feature {
 		providers: newProviders(node, cfg),
 		keys:      newCookieKeys(now, cfg.Push),
 		sessions:  feature.NewCache[*openedSession](node, cacheShare),
-		tokens:    feature.NewCache[claims](node, cacheShare),
+		tokens:    feature.NewCache[introspection](node, cacheShare),
 		logouts:   feature.NewCache[int](node, cacheShare),
 		links:     feature.NewCache[string](node, cacheShare),
 		asked:     renewals{latest: feature.NewCache[*session](node, cacheShare)},
@@ -292,7 +293,7 @@ func (f *logins) lacks(rules []*routetable.CompiledRoute) (all []api.Mistake) {
 					Warning: true,
 				})
 			}
-			if _, _, err := f.providers.loadCAs(c.ca); err != nil {
+			if _, _, err := f.providers.loadCAs(c.CA); err != nil {
 				all = append(all, api.Mistake{Object: object, Field: "auth." + c.kind + ".ca", Detail: err.Error()})
 			}
 			if c.kind == "login" && f.isCutOff() {

@@ -3,6 +3,7 @@ package login
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"net/http"
 	"net/url"
@@ -19,6 +20,37 @@ import (
 func (m *method) hintCookie(x *exchange.Exchange) cookie {
 	path := strings.ReplaceAll(string(x.Proxied.Prefix), ";", "%3B") + logoutPath
 	return cookie{name: hintPrefix + m.name, path: path, domain: m.jar.domain}
+}
+
+// setHint appends the header that stores an ID token for the logout. If the token is too large, the header removes the
+// previous token, which may be outdated or belong to another user.
+func (m *method) setHint(
+	fields []message.Field,
+	x *exchange.Exchange,
+	idToken string,
+	lasts time.Duration,
+) []message.Field {
+	hint := m.seal(idToken, "hint", m.scope, string(m.site(x)))
+	if len(hint) > maxCookieValue {
+		return m.hintCookie(x).remove(fields, x)
+	}
+	return m.hintCookie(x).set(fields, x, hint, lasts)
+}
+
+// hintFor returns the newest ID token of a login, or the empty string. s is nil if the browser has no login.
+func (m *method) hintFor(x *exchange.Exchange, s *session) (idToken string) {
+	if s != nil && s.IDToken != "" {
+		if len(s.IDToken) > maxCookieValue { // the provider might reject so long a URL
+			return ""
+		}
+		return s.IDToken
+	}
+	sealed := string(x.StickyCookie(m.hintCookie(x).name))
+	_ = m.open(sealed, &idToken, "hint", m.scope, string(m.site(x))) // the hint is optional
+	if s != nil && unverifiedClaims(idToken).first("sub") != s.Claims.first("sub") {
+		return ""
+	}
+	return idToken
 }
 
 // logOut ends the logins of the browser on this host, and sends the browser on to the provider's logout page.
@@ -38,6 +70,7 @@ func (f *logins) logOut(x *exchange.Exchange, methods []*method) *feature.Respon
 		)
 	}
 	chosen := methods[0]
+	var ended *session // the login of chosen
 	done := map[string]bool{}
 	for _, m := range withPlainLogins(methods) {
 		s := m.sessionOf(x, f.node.Now())
@@ -45,16 +78,22 @@ func (f *logins) logOut(x *exchange.Exchange, methods []*method) *feature.Respon
 		if s == nil || done[name] {
 			continue
 		}
+		newest := s.session
+		// Without this check, a copy of an old cookie could cause any number of writes and calls.
+		if !m.ended.has(s) {
+			m.endSession(s)
+			newest = m.endAtProvider(s.session)
+		}
 		if len(done) == 0 {
 			chosen = m
+			ended = newest
 		}
 		done[name] = true
-		m.endSession(s)
 		removals, _ := m.jar.write(x, "", 0) // an empty cookie always fits
 		fields = m.hintCookie(x).remove(append(fields, removals...), x)
 		x.User = message.UnsafeBytes(chosen.userName(s.session))
 	}
-	return loggedOut(x, fields, chosen.logoutURL(x))
+	return loggedOut(x, fields, chosen.logoutURL(x, ended))
 }
 
 // withPlainLogins adds a copy of each method with cookie_domain that reads the cookies for HTTP. A logout over HTTPS
@@ -122,10 +161,6 @@ func isIntended(x *exchange.Exchange) bool {
 
 // endSession ends a login, and the other logins that came from the same session at the provider.
 func (m *method) endSession(s *openedSession) {
-	// Without this check, a copy of an old cookie could cause any number of writes.
-	if m.ended.has(s) {
-		return
-	}
 	keys := []string{endKey("login", s.ID)}
 	if sid := s.Claims.first("sid"); sid != "" {
 		keys = append(keys, m.claimKey("sid", sid))
@@ -136,6 +171,37 @@ func (m *method) endSession(s *openedSession) {
 	if err != nil {
 		m.node.Log.Error().Err(err).Msg("a logout is in effect, but is not saved yet")
 	}
+}
+
+// awaitProviderAtLogout is how long a logout waits for each call to the provider.
+const awaitProviderAtLogout = 2 * time.Second
+
+// endAtProvider revokes the refresh token of a login (RFC 7009), and returns the newest session. A login that is due
+// for a refresh gets it first, because the tokens in its cookie may have been replaced or signed with a withdrawn key.
+func (m *method) endAtProvider(s *session) *session {
+	// Some providers end their own session together with its last refresh token.
+	if s.RefreshToken == "" || m.spec.LogoutURL == "none" {
+		return s
+	}
+	if s.needsRefresh(m.node.Now()) {
+		select {
+		case result := <-m.asked.do(s, m.node.Now, m.askHome):
+			s = result.Val.(*session)
+		case <-time.After(awaitProviderAtLogout):
+		}
+	}
+	p, err := m.providers.get(m.source)
+	if err != nil || p.RevocationURL == "" || s.Refused {
+		return s
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), awaitProviderAtLogout)
+	defer cancel()
+	form := url.Values{"token": {s.RefreshToken}, "token_type_hint": {"refresh_token"}}
+	if _, err := m.postForm(ctx, p, p.RevocationURL, form); err != nil {
+		m.node.Log.Warn().Err(describeFormError("revocation", err)).Str("route", m.rule.Name).
+			Msg("a login has ended, but its refresh token could not be revoked")
+	}
+	return s
 }
 
 // maxLogoutsPerHour is the number of one user's logouts for which a node adds separate entries.
@@ -156,8 +222,8 @@ func (c client) limitKeys(subject string, keys ...string) []string {
 	return keys
 }
 
-// logoutURL returns where a browser goes after its logout, or the empty string.
-func (m *method) logoutURL(x *exchange.Exchange) string {
+// logoutURL returns where a browser goes after its logout, or the empty string. ended may be nil.
+func (m *method) logoutURL(x *exchange.Exchange, ended *session) string {
 	endpoint := m.spec.LogoutURL
 	if endpoint == "" {
 		if p, err := m.providers.get(m.source); err == nil {
@@ -168,13 +234,10 @@ func (m *method) logoutURL(x *exchange.Exchange) string {
 	if err != nil || !to.IsAbs() { // the provider has no such page, or logout_url is none
 		return m.spec.AfterLogout
 	}
-	var idToken string
-	sealed := string(x.StickyCookie(m.hintCookie(x).name))
-	_ = m.open(sealed, &idToken, "hint", m.scope, string(m.site(x))) // the hint is optional
 	query := to.Query()
 	params := map[string]string{
 		"client_id":                m.id,
-		"id_token_hint":            idToken,
+		"id_token_hint":            m.hintFor(x, ended),
 		"post_logout_redirect_uri": m.spec.AfterLogout,
 	}
 	for name, value := range params {

@@ -34,6 +34,9 @@ type method struct {
 	lifetime time.Duration
 	needed   []string // the claims that the route reads
 
+	parameters map[string]string // for the provider's login page
+	demands    []demand
+
 	tokenField  message.Field // the header for the access token, without a value
 	tokenPrefix string        // what that header has before the token
 
@@ -62,6 +65,11 @@ func (f *logins) newMethod(rule *routetable.CompiledRoute, spec *loginspec.Login
 		m.scopes = append([]string{"openid"}, others...)
 	}
 	m.needed = append(m.claimNames(), rule.ClaimsInUse()...)
+	m.parameters = parametersToSend(spec.Parameters)
+	m.demands = demandsOf(spec.Parameters)
+	for _, d := range m.demands {
+		m.needed = append(m.needed, d.claim)
+	}
 	if spec.TenantClaim != "" {
 		m.needed = append(m.needed, spec.TenantClaim)
 	}
@@ -72,7 +80,7 @@ func (f *logins) newMethod(rule *routetable.CompiledRoute, spec *loginspec.Login
 		m.tokenPrefix = "Bearer "
 	}
 	// A parameter can ask for a stronger login, so a login without the parameter must not do for this route.
-	m.scope = fmt.Sprintf("%q %q %q %q", m.issuer, m.id, m.scopes, spec.Parameters)
+	m.scope = fmt.Sprintf("%q %q %q %q", m.Issuer, m.id, m.scopes, spec.Parameters)
 	domain := spec.Domain()
 	// Another discovery document has other keys, and so vouches for other users.
 	if spec.DiscoveryURL != "" || domain != "" {
@@ -114,7 +122,8 @@ func (m *method) Authenticate(x *exchange.Exchange) *feature.AuthError {
 			"The login provider has not confirmed this login for over an hour, so open the page again to log in. `meshgw status` has the reason.",
 		)
 	}
-	if m.needsConfirmation(s) || m.lacksToken(s, now) {
+	// A refresh can lower the level of a login, and a node of 0.9.0 does not check that level.
+	if m.needsConfirmation(s) || m.lacksToken(s, now) || m.unmetDemand(s.Claims) != nil {
 		return m.askForLogin(x)
 	}
 	x.User = message.UnsafeBytes(m.userName(s))
@@ -214,9 +223,11 @@ func (m *method) isValid(x *exchange.Exchange, s *openedSession, now time.Time) 
 	return s.Claims.hasAll(m.needed) && s.Claims.hasAll(x.Table.Compiled.TenantClaims())
 }
 
-// sessionCookie returns the headers that give the client a session.
+// sessionCookie returns the headers that give the client a session, and its ID token if it has a new one.
 func (m *method) sessionCookie(x *exchange.Exchange, s *session) ([]message.Field, error) {
-	sealed := m.seal(s, "session", m.scope, string(m.site(x)))
+	inCookie := *s
+	inCookie.IDToken = ""
+	sealed := m.seal(&inCookie, "session", m.scope, string(m.site(x)))
 	// With a cookie that cannot be opened, the browser would be redirected forever.
 	if m.open(sealed, new(session), "session", m.scope, string(m.site(x))) != nil {
 		return nil, fmt.Errorf(
@@ -224,7 +235,12 @@ func (m *method) sessionCookie(x *exchange.Exchange, s *session) ([]message.Fiel
 			maxUnsealed,
 		)
 	}
-	return m.jar.write(x, sealed, time.UnixMilli(s.End).Sub(m.node.Now()))
+	lasts := time.UnixMilli(s.End).Sub(m.node.Now())
+	fields, err := m.jar.write(x, sealed, lasts)
+	if err != nil || s.IDToken == "" {
+		return fields, err
+	}
+	return m.setHint(fields, x, s.IDToken, lasts), nil
 }
 
 // askForLogin sends a browser to the provider. Other clients could not log in there, so they get 401.

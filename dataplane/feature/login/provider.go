@@ -13,6 +13,8 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
+
+	"github.com/meshgw/meshgw/routetable/loginspec"
 )
 
 // providerTimeout bounds all the calls of one step, such as a refresh.
@@ -20,15 +22,14 @@ const providerTimeout = 10 * time.Second
 
 // source says how to reach a provider.
 type source struct {
-	issuer   string
+	loginspec.Provider
 	document string // the URL of the discovery document; empty if the route names its only endpoint itself
-	ca       string // a file or secret:NAME; empty for the system's CAs
 }
 
+func sourceOf(p loginspec.Provider) source { return source{p, p.DocumentURL()} }
+
 // documentURL returns where an issuer publishes its discovery document.
-func documentURL(issuer string) string {
-	return strings.TrimSuffix(issuer, "/") + "/.well-known/openid-configuration"
-}
+func documentURL(issuer string) string { return loginspec.Provider{Issuer: issuer}.DocumentURL() }
 
 // provider is what an issuer's discovery document says. It is immutable.
 type provider struct {
@@ -42,6 +43,7 @@ type document struct {
 	oidc.ProviderConfig
 	EndSessionURL    string   `json:"end_session_endpoint"`
 	IntrospectionURL string   `json:"introspection_endpoint"`
+	RevocationURL    string   `json:"revocation_endpoint"`
 	AuthMethods      []string `json:"token_endpoint_auth_methods_supported"`
 	PromisesIssuer   any      `json:"authorization_response_iss_parameter_supported"` // some providers quote their booleans
 }
@@ -68,18 +70,12 @@ func discover(ctx context.Context, from source, client *http.Client) (*provider,
 	if err := p.fetch(ctx, from.document); err != nil {
 		return nil, err
 	}
-	if p.IssuerURL != from.issuer {
-		return nil, fmt.Errorf("the provider calls itself %.200q: set issuer to exactly that value", p.IssuerURL)
-	}
-	allowsHTTP := !strings.HasPrefix(from.document, "https:")
 	endpoints := []string{p.AuthURL, p.TokenURL, p.UserInfoURL, p.JWKSURL, p.EndSessionURL, p.IntrospectionURL}
-	for _, address := range endpoints {
-		// Parse rejects control characters, which must not reach a header.
-		u, err := url.Parse(address)
-		isUsable := err == nil && (u.Scheme == "https" || (u.Scheme == "http" && allowsHTTP))
-		if address != "" && !isUsable {
-			return nil, fmt.Errorf("the document names the endpoint %.200q, which is not an https:// URL", address)
-		}
+	if err := from.CheckDocument(p.IssuerURL, endpoints...); err != nil {
+		return nil, err
+	}
+	if from.CheckDocument(p.IssuerURL, p.RevocationURL) != nil { // logins work without this endpoint
+		p.RevocationURL = ""
 	}
 	p.Algorithms = slices.DeleteFunc(p.Algorithms, func(name string) bool {
 		return name == "none" || strings.HasPrefix(name, "HS")

@@ -43,7 +43,7 @@ type providers struct {
 type discovery struct {
 	provider *provider
 	loaded   time.Time
-	cas      []byte // the content of source.ca at that time
+	cas      []byte // the content of source.CA at that time
 	err      error
 	tried    time.Time
 }
@@ -115,7 +115,7 @@ func (ps *providers) run(ctx context.Context) {
 		ps.mu.Unlock()
 		var again <-chan time.Time
 		for from, d := range all {
-			cas, _ := ps.readCAs(from.ca) // load reports the error
+			cas, _ := ps.readCAs(from.CA) // load reports the error
 			if d.err != nil || time.Since(d.loaded) > discoverEvery || !bytes.Equal(cas, d.cas) {
 				loading.Go(func() { ps.load(ctx, from) })
 			}
@@ -135,7 +135,7 @@ func (ps *providers) run(ctx context.Context) {
 func (ps *providers) load(ctx context.Context, from source) discovery {
 	result, _, _ := ps.loading.Do(fmt.Sprintf("%q", from), func() (any, error) {
 		var found *provider
-		cas, roots, err := ps.loadCAs(from.ca)
+		cas, roots, err := ps.loadCAs(from.CA)
 		if err == nil {
 			found, err = discover(ctx, from, newHTTPClient(ps.cfg.Transport(roots)))
 		}
@@ -147,7 +147,7 @@ func (ps *providers) load(ctx context.Context, from source) discovery {
 		} else if d.err == nil && ctx.Err() == nil {
 			ps.node.Log.Error().
 				Err(err).
-				Str("issuer", from.issuer).
+				Str("issuer", from.Issuer).
 				Msg("could not load the discovery document of a login provider, will try again")
 		}
 		d.err = err
@@ -214,7 +214,7 @@ func (ps *providers) record(c client, err error) {
 	if last := ps.failures[c.key()]; now.Sub(last.at) > time.Minute {
 		ps.node.Log.Error().
 			Err(err).
-			Str("issuer", c.issuer).
+			Str("issuer", c.Issuer).
 			Str("route", c.rule.Name).
 			Msg("a call to a login provider failed")
 		ps.failures[c.key()] = failure{err.Error(), now}
@@ -241,7 +241,7 @@ func (ps *providers) problems() (all []string) {
 	for key, last := range ps.failures {
 		if time.Since(last.at) < failureShownFor {
 			const format = "%s: the last call to %s for the client %s failed: %s"
-			all = append(all, fmt.Sprintf(format, key.method, key.issuer, key.client, last.reason))
+			all = append(all, fmt.Sprintf(format, key.method, key.Issuer, key.client, last.reason))
 		}
 	}
 	slices.Sort(all)
@@ -250,7 +250,7 @@ func (ps *providers) problems() (all []string) {
 
 func describeDiscovery(from source, err error) string {
 	if from.document == "" {
-		return fmt.Sprintf("%s cannot be asked: %v", from.issuer, err)
+		return fmt.Sprintf("%s cannot be asked: %v", from.Issuer, err)
 	}
-	return fmt.Sprintf("the discovery document of %s cannot be loaded: %v", from.issuer, err)
+	return fmt.Sprintf("the discovery document of %s cannot be loaded: %v", from.Issuer, err)
 }

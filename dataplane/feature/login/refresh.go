@@ -193,6 +193,7 @@ func (m *method) confirm(s *session) error {
 		if idToken.first("sub") != subject {
 			return errors.New("the new ID token describes another user than the login")
 		}
+		s.IDToken = raw
 	}
 	wanted := slices.DeleteFunc(slices.Collect(maps.Keys(s.Claims)), describesLogin)
 	said, err := p.consult(ctx, token, idToken, subject, wanted)

@@ -28,6 +28,8 @@ type session struct {
 
 	AccessToken string `json:"access,omitempty"`    // set only if a route passes it to its upstream
 	TokenEnd    int64  `json:"token_end,omitempty"` // when that token expires, if it cannot be refreshed
+
+	IDToken string `json:"id_token,omitempty"` // the newest ID token; never set in this cookie, because hintCookie has it
 }
 
 // outageGrace is for how long after the expiry of its token a login goes on while the provider does not answer.
@@ -41,7 +43,9 @@ func (s *session) isOverdue(now time.Time) bool {
 	return s.RefreshToken != "" && now.UnixMilli() >= s.Expires+outageGrace.Milliseconds()
 }
 
-func (s *session) size() int { return len(s.RefreshToken) + len(s.AccessToken) + s.Claims.size() }
+func (s *session) size() int {
+	return len(s.RefreshToken) + len(s.AccessToken) + len(s.IDToken) + s.Claims.size()
+}
 
 // openedSession is a session from a cookie, as the cache keeps it.
 type openedSession struct {

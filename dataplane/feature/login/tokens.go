@@ -64,7 +64,7 @@ func quoteError(code, description string) string {
 }
 
 func (c client) verifier(p *provider) *oidc.IDTokenVerifier {
-	return oidc.NewVerifier(c.issuer, p.keys, &oidc.Config{
+	return oidc.NewVerifier(c.Issuer, p.keys, &oidc.Config{
 		ClientID:             c.id,
 		SupportedSigningAlgs: p.Algorithms,
 		Now:                  func() time.Time { return c.node.Now().Add(-auth.Leeway) },
@@ -90,6 +90,15 @@ func (c client) verify(ctx context.Context, p *provider, raw string) (claims, er
 		return nil, errors.New("the ID token was issued to another client, as its claim azp says")
 	}
 	return all, nil
+}
+
+// unverifiedClaims returns the claims of a JWT without checking its signature, or nil if it is malformed.
+func unverifiedClaims(token string) claims {
+	_, rest, _ := strings.Cut(token, ".")
+	encoded, _, _ := strings.Cut(rest, ".")
+	payload, _ := encoding.DecodeString(encoded)
+	all, _ := auth.ParseClaims(payload)
+	return all
 }
 
 func claimsOf(token *oidc.IDToken) (claims, error) {

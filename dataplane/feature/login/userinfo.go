@@ -28,7 +28,7 @@ func (p *provider) consult(
 	}
 	info, err := p.userInfo(ctx, token, subject)
 	if err != nil {
-		said := statements{idToken: idToken, userInfoFailed: true, userInfoIsDown: !refusesToken(err)}
+		said := statements{idToken: idToken, userInfoIsDown: !refusesToken(err)}
 		return said, fmt.Errorf("the UserInfo endpoint failed: %w", err)
 	}
 	return statements{idToken: idToken, userInfo: info}, nil

@@ -2,7 +2,6 @@ package admit
 
 import (
 	"errors"
-	"fmt"
 	"runtime"
 	"slices"
 	"sync"
@@ -143,14 +142,16 @@ func (a *Access) checkWithFeature(x *exchange.Exchange, method *live.AuthMethod)
 		x.Claims = earlier // another method may accept the request
 		return &authError{e.Error, e.Rank}
 	}
+	var refusal *authError
 	if claim := routetable.TenantClaimOf(method.Auth); claim != "" {
-		if e := a.useClaimedTenant(x, x.Claims, claim); e != nil {
-			x.Claims = earlier
-			x.AuthUpstreamFields = x.AuthUpstreamFields[:earlierFields]
-			return e
-		}
-	} else if earlier == nil && x.Tenant == tenant {
-		tenantFromClaims(x)
+		refusal = a.useClaimedTenant(x, x.Claims, claim)
+	} else if earlier == nil && x.Claims != nil && x.Tenant == tenant {
+		refusal = tenantFromClaims(x, x.Claims)
+	}
+	if refusal != nil {
+		x.Claims = earlier
+		x.AuthUpstreamFields = x.AuthUpstreamFields[:earlierFields]
+		return refusal
 	}
 	x.AuthHeaders = slices.Concat(x.AuthHeaders, m.Headers())
 	for i := range x.AuthUpstreamFields {
@@ -248,36 +249,24 @@ func (an *Authentication) checkToken(x *exchange.Exchange, m *live.AuthMethod, a
 	if !ok {
 		return missingCredentials(x)
 	}
-	t, err := m.Keys.Verify(an.Tokens, an.Now(), token, &m.Policy)
+	policy := m.Policy.ForClient(x.ClientCert)
+	t, err := m.Keys.Verify(an.Tokens, an.Now(), token, &policy)
 	if errors.Is(err, auth.ErrUnknownKey) {
 		access.Load.waiting.Add(1) // otherwise invented tokens could use up the limit of requests in flight
 		if m.Keys.Reload() {
-			t, err = m.Keys.Verify(an.Tokens, an.Now(), token, &m.Policy)
+			t, err = m.Keys.Verify(an.Tokens, an.Now(), token, &policy)
 		}
 		access.Load.waiting.Add(-1)
 	}
 	switch {
 	case err == nil:
 		return access.admitToken(x, m.Auth, t)
-	case errors.Is(err, auth.ErrTooLarge):
-		detail := fmt.Sprintf("The token is larger than the limit of %d KiB.", auth.MaxTokenSize>>10)
-		return invalidCredentials(x, detail)
 	case errors.Is(err, auth.ErrNoKeys):
 		return authUnavailable("The keys that verify tokens are not loaded yet. Try again in a few seconds.")
-	case errors.Is(err, auth.ErrExpired):
-		return invalidCredentials(x, "The token has expired.")
-	case errors.Is(err, auth.ErrNotBefore):
-		return invalidCredentials(x, "The token is not valid yet.")
-	case errors.Is(err, auth.ErrNoExpiry):
-		return invalidCredentials(x, "The token has no expiration time. The claim exp is required.")
-	case errors.Is(err, auth.ErrTokenType):
-		const detail = "The type of the token (typ) is not JWT or at+jwt, " +
-			"and the route does not list it in additional_types."
-		return invalidCredentials(x, detail)
-	case errors.Is(err, auth.ErrIssuer), errors.Is(err, auth.ErrAudience):
-		return invalidCredentials(x, "The issuer or audience of the token does not match this route.")
+	case errors.Is(err, auth.ErrBoundToCertificate) && x.ForeignCert: // a new connection can present the certificate
+		return &authError{exchange.Misdirected(), feature.NotAllowed}
 	}
-	return invalidCredentials(x, "The token is malformed, or its signature cannot be verified.")
+	return invalidCredentials(x, credentials.ExplainRefusal(err))
 }
 
 // admitToken accepts a verified token if it has the claims that the route requires.
@@ -293,11 +282,10 @@ func (a *Access) admitToken(x *exchange.Exchange, method *routetable.Auth, t *au
 		return e
 	}
 	if spec.TenantClaim == "" {
-		x.Claims = t
-		tenantFromClaims(x)
-		return nil
-	}
-	if e := a.useClaimedTenant(x, t, spec.TenantClaim); e != nil {
+		if e := tenantFromClaims(x, t); e != nil {
+			return e
+		}
+	} else if e := a.useClaimedTenant(x, t, spec.TenantClaim); e != nil {
 		return e
 	}
 	x.Claims = t

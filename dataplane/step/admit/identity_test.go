@@ -26,6 +26,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/loginspec"
 	"github.com/meshgw/meshgw/test/nodetest"
 	"github.com/meshgw/meshgw/test/oidctest"
 	"github.com/meshgw/meshgw/test/proxytest"
@@ -147,6 +148,8 @@ type sharedSecret struct{}
 
 func (sharedSecret) Keys(string) *auth.Keys   { return new(auth.Keys) }
 func (sharedSecret) Users(string) *auth.Users { return new(auth.Users) }
+
+func (sharedSecret) ProviderKeys(string, loginspec.Provider) *auth.Keys { return new(auth.Keys) }
 
 func (sharedSecret) SharedSecret(string) *auth.Keys {
 	keys := new(auth.Keys)

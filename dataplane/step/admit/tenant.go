@@ -67,14 +67,24 @@ func (an *Authentication) tenantFromCert(x *exchange.Exchange) {
 	}
 }
 
-// tenantFromClaims sets the tenant from the verified claims of the request.
-func tenantFromClaims(x *exchange.Exchange) {
+// tenantFromClaims sets the tenant from verified claims. It rejects a claim that names several tenants, because the
+// order of a claim's values means nothing.
+func tenantFromClaims(x *exchange.Exchange, claims exchange.Claims) *authError {
 	for _, name := range x.Route.Table.Compiled.TenantClaims() {
-		for _, value := range x.Claim(name) {
-			if owner := tenantsOf(x).ByClaim(name, value); owner != nil {
-				x.SetTenant(owner)
-				return
+		var found *routetable.CompiledTenant
+		for _, value := range claims.Claim(name) {
+			switch owner := tenantsOf(x).ByClaim(name, value); {
+			case owner == nil:
+			case found != nil && owner != found:
+				return denied("The claim " + name + " names several tenants, but it must name one tenant.")
+			default:
+				found = owner
 			}
 		}
+		if found != nil {
+			x.SetTenant(found)
+			return nil
+		}
 	}
+	return nil
 }

@@ -13,8 +13,10 @@ import (
 func (a *Access) useClaimedTenant(x *exchange.Exchange, claims exchange.Claims, name string) *authError {
 	values := claims.Claim(name)
 	switch {
-	case len(values) == 0:
+	case values == nil:
 		return denied("The credentials lack the claim " + name + ", which names the tenant.")
+	case len(values) == 0:
+		return denied("The claim " + name + " is an object that names no tenant. " + credentials.MemberHint)
 	case len(values) > 1:
 		return denied("The claim " + name + " has several values, but it must name one tenant.")
 	case a.isIncomplete(): // even a known tenant's suspension may arrive later

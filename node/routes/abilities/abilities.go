@@ -56,6 +56,7 @@ func (n Node) forRules(rules []*routetable.CompiledRoute) (problems []api.Mistak
 			// This is only a warning, because other nodes may have what is missing.
 			problems = append(problems, api.Mistake{Object: object, Detail: missing, Warning: true})
 		}
+		problems = append(problems, n.issuerCAs(rule)...)
 		for _, method := range rule.Auth {
 			file, field := keystore.FileOf(method)
 			if file == "" {
@@ -69,6 +70,20 @@ func (n Node) forRules(rules []*routetable.CompiledRoute) (problems []api.Mistak
 			if err != nil {
 				problems = append(problems, api.Mistake{Object: object, Field: field, Detail: err.Error()})
 			}
+		}
+	}
+	return problems
+}
+
+// issuerCAs checks the CAs with which a rule fetches the keys of JWTs.
+func (n Node) issuerCAs(rule *routetable.CompiledRoute) (problems []api.Mistake) {
+	for _, method := range rule.Auth {
+		if method.JWT == nil || method.JWT.CA == "" {
+			continue
+		}
+		if _, err := keystore.LoadCA(method.JWT.CA, n.Secrets); err != nil {
+			object := rule.Spec.ID().String()
+			problems = append(problems, api.Mistake{Object: object, Field: "auth.jwt.ca", Detail: err.Error()})
 		}
 	}
 	return problems

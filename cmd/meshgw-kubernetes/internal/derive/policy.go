@@ -135,6 +135,8 @@ func (b *builder) readAuth(p *ourPolicy, part *authPart, index int) (out routeta
 	// A Policy must not name a file on the nodes either.
 	case out.JWT != nil && !strings.HasPrefix(out.JWT.JWKS, "https://"):
 		why = invalid("jwt.jwks", errors.New("expected an https:// URL"))
+	case out.JWT != nil && (out.JWT.CA != "" || out.JWT.DiscoveryURL != ""):
+		why = invalid("jwt", errors.New("a Policy cannot set ca or discovery_url"))
 	case part.Basic != nil:
 		out.Basic, why = b.readUsers(p, part.Basic.Secret, index)
 	case part.Forward != nil:

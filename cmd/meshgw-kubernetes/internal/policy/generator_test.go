@@ -68,8 +68,8 @@ func routeSchema() object {
 	}
 	limit := d.without("Limit", "name", "descriptor", "tenant_rates", "plan_rates", "plan_overage")
 	delete(limit, "required")
-	jwt := d.without("JWT", "secret", "tenant_claim") // they could name a file of the nodes, or any tenant
-	jwt["description"] = strings.TrimSuffix(jwt["description"].(string), " Set either `jwks` or `secret`.")
+	jwt := d.without("JWT", "secret", "ca", "discovery_url", "tenant_claim") // they could name a file of the nodes, or any tenant
+	jwt["description"] = strings.TrimSuffix(jwt["description"].(string), " Set `issuer`, `jwks` or `secret` to say where the keys come from.")
 	jwt["required"] = []any{"jwks", "algorithms"}
 	algorithms := jwt["properties"].(object)["algorithms"].(object)
 	algorithms["description"] = "The signature algorithms that are accepted."

@@ -1,0 +1,97 @@
+package login_test
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+)
+
+// newSiteWithLogout returns a site whose provider has a logout page and a revocation endpoint.
+func newSiteWithLogout(t *testing.T, routes string) *site {
+	t.Helper()
+	s := newSite(t, "")
+	s.change(func() {
+		s.metadata["end_session_endpoint"] = s.issuer + "/logout"
+		s.metadata["revocation_endpoint"] = s.issuer + "/revoke"
+		s.override = func(_ http.ResponseWriter, r *http.Request) bool {
+			if r.URL.Path == "/revoke" {
+				s.calls["revoked "+r.PostFormValue("token")]++
+			}
+			return r.URL.Path == "/revoke"
+		}
+	})
+	s.apply(routes)
+	return s
+}
+
+// hintOfLogout logs out, and returns the claims of the ID token that the provider gets.
+func (s *site) hintOfLogout() string {
+	s.t.Helper()
+	var answer struct {
+		URL string `json:"logout_url"`
+	}
+	s.check(json.Unmarshal([]byte(s.send(http.MethodPost, "/.meshgw/logout", 200, "logged out").Body), &answer))
+	to, err := url.Parse(answer.URL)
+	s.check(err)
+	payload, err := base64.RawURLEncoding.DecodeString(strings.Split(to.Query().Get("id_token_hint")+".", ".")[1])
+	s.check(err)
+	return string(payload)
+}
+
+func TestALogoutSendsTheNewestIDTokenAndRevokesTheRefreshToken(t *testing.T) {
+	for _, hasRefreshed := range []bool{true, false} {
+		s := newSiteWithLogout(t, wiki)
+		s.open("/", 200, "ann")
+		s.set("jti", "second")
+		s.pass(6 * time.Minute)
+		if hasRefreshed {
+			s.expect("/", 200, "ann")
+		}
+		copied := s.cookies()[0].String()
+		if hint := s.hintOfLogout(); !strings.Contains(hint, "second") {
+			t.Errorf("the hint is %q", hint)
+		}
+		s.send(http.MethodPost, "/.meshgw/logout", 200, "logged out", "Cookie", copied)
+		s.expectCalls("refresh_token", 1)
+		s.expectCalls("revoked r", 1)
+	}
+}
+
+func TestALogoutNeverSendsTheIDTokenOfThePreviousUser(t *testing.T) {
+	s := newSiteWithLogout(t, wiki)
+	s.open("/", 200, "ann")
+	s.pass(13 * time.Hour)
+	s.set("sub", "bob")
+	var filler strings.Builder
+	for range 300 {
+		filler.WriteString(rand.Text())
+	}
+	s.set("filler", filler.String())
+	s.open("/", 200, "")
+	if hint := s.hintOfLogout(); hint != "" {
+		t.Errorf("the hint is %.200q", hint)
+	}
+}
+
+func TestALogoutDoesNotDependOnTheRevocation(t *testing.T) {
+	s := newSiteWithLogout(t, wiki)
+	s.open("/", 200, "ann")
+	s.answer("/revoke", 503, "")
+	s.hintOfLogout()
+	s.expect("/", 401, "")
+	if !s.log.has("could not be revoked") {
+		t.Error("the failure was not logged")
+	}
+}
+
+func TestALogoutThatLeavesTheProviderAloneRevokesNothing(t *testing.T) {
+	s := newSiteWithLogout(t, wikiWith("logout_url: none"))
+	s.open("/", 200, "ann")
+	s.expect("/.meshgw/logout", 200, "logged out")
+	s.expectCalls("/revoke", 0)
+}
