@@ -2,7 +2,7 @@
 
 # The workflow .github/workflows/ci.yml runs each of these targets as a job. Split a target that needs more than two
 # hours on two cores.
-NIGHTLY := test-dist cross site test-full test-e2e sim-full sim-year sim-new test-http2 test-release test-sso test-llm test-traefik race-e2e fuzz chaos \
+NIGHTLY := test-dist cross site test-full test-e2e sim-full sim-year sim-new test-http2 test-release test-sso test-keycloak test-llm test-traefik race-e2e fuzz chaos \
 	test-kubernetes test-gateway-api test-chart test-collector test-events test-machines vuln
 .PHONY: nightly nightly-targets
 nightly: ## what CI runs every night, as root (many hours; Debian, micromamba)
@@ -59,6 +59,10 @@ test-sso: ## log in at Glewlwyd and LemonLDAP::NG with Chromium and Firefox, as 
 	scripts/ci/install-tools.sh chromium:chromium firefox-esr:firefox-esr node:nodejs npm:npm sqlite3:sqlite3 glewlwyd:glewlwyd twiggy:twiggy \
 		$(addprefix /usr/share/lemonldap-ng/bin/purgeCentralCache:,$(LEMONLDAP))
 	go test -count=1 -timeout 30m -tags sso ./test/sso
+
+.PHONY: test-keycloak
+test-keycloak: ## logins and tokens with real Keycloak (minutes; Debian, micromamba)
+	scripts/integration/test-keycloak
 
 .PHONY: test-llm
 test-llm: ## token limits with llama-server and the SDKs of OpenAI, Anthropic, Gemini and Ollama, as root (Debian, micromamba)
