@@ -372,7 +372,7 @@ spec:
                                 type: array
                               description: 'The claims that a token must have. Each
                                 claim must have at least one of the listed values.
-                                Default: every valid token is accepted.'
+                                Default: every valid access token is accepted.'
                               type: object
                             resource_metadata:
                               description: 'Serves the route''s OAuth metadata (RFC
@@ -446,8 +446,10 @@ spec:
                             parameters:
                               additionalProperties:
                                 type: string
-                              description: More query parameters for the provider's
-                                login page, such as `prompt`.
+                              description: 'More query parameters for the provider''s
+                                login page, such as `prompt`. The gateway checks that
+                                the login meets `acr_values`, `claims`, `max_age`
+                                and `prompt: login`.'
                               type: object
                             require:
                               additionalProperties:
