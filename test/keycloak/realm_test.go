@@ -57,6 +57,11 @@ func startKeycloak(t *testing.T) *realm {
 	cmd.Env = append(os.Environ(), "KC_BOOTSTRAP_ADMIN_USERNAME=admin", "KC_BOOTSTRAP_ADMIN_PASSWORD="+password,
 		"JAVA_OPTS_APPEND=-XX:TieredStopAtLevel=1") // the optimizing compiler only slows so short a run down
 	process := nodetest.Run(t, "keycloak", cmd)
+	t.Cleanup(func() { // Java would survive if kc.sh were only killed
+		if err := process.Stop(2 * time.Minute); process.Running() {
+			t.Errorf("stop Keycloak: %v", err)
+		}
+	})
 	poll.Within(t, 10*time.Minute, "Keycloak has started", func() error {
 		if !process.Running() {
 			t.Fatalf("Keycloak has exited:\n%s", process.Log())
