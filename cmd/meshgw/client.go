@@ -51,6 +51,7 @@ func (t *clientFlags) client() (*api.Client, error) {
 	}
 	// The transport uses no proxy, because nodes reject a call without a token that has passed through one.
 	var transport http.RoundTripper = &http.Transport{TLSClientConfig: config, ExpectContinueTimeout: time.Second}
+	transport = &silenceLimit{next: transport}
 	if isTerminal(os.Stderr) {
 		transport = waitingNote{next: transport, out: os.Stderr}
 	}
@@ -108,14 +109,6 @@ func withClient(cmd *cobra.Command, do func(client *api.Client, args []string) e
 		return do(client, args)
 	}
 	return cmd
-}
-
-// reportTimeout ends the wait for a frozen node. A working node waits only a few seconds for the other nodes.
-const reportTimeout = 30 * time.Second
-
-// withReportTimeout limits the time in which a node has to report on itself or on the mesh.
-func withReportTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, reportTimeout, fmt.Errorf("no response within %v", reportTimeout))
 }
 
 // addOutputFlag adds the flag -o for the output format. The first format is the default.

@@ -37,9 +37,7 @@ rejected the request.`,
 	output := addOutputFlag(cmd, "text", "json")
 	showsAll := cmd.Flags().Bool("all", false, "print all findings of each incident, instead of the first three")
 	return withClient(cmd, func(client *api.Client, _ []string) error {
-		ctx, cancel := withReportTimeout(cmd.Context())
-		defer cancel()
-		d, err := client.Doctor(ctx)
+		d, err := client.Doctor(cmd.Context())
 		if err != nil {
 			return diagnosisFailed{err}
 		}

@@ -52,8 +52,7 @@ members that are not serving. Use --find to look up any other member.`,
 			return fmt.Errorf("%w: --find cannot be combined with --drift or --upstream", errUsage)
 		}
 		show := func(w io.Writer) error {
-			ctx, cancel := withReportTimeout(cmd.Context())
-			defer cancel()
+			ctx := cmd.Context()
 			switch {
 			case *drift:
 				return showDrift(ctx, w, client, output.value)
