@@ -26,6 +26,10 @@ type RequestFilter struct {
 	Limit      int           // the number of requests to return at most; zero means DefaultListedRequests
 
 	Region string // the region of the node that received the request from the client
+
+	// HasError selects the requests with any error code of the gateway. Nodes before 0.10.0 ignore it when another
+	// node asks them.
+	HasError bool
 }
 
 // Query returns f as the query of GET /v1/requests.
@@ -44,6 +48,9 @@ func (f RequestFilter) Query() url.Values {
 		if d != 0 {
 			query.Set(name, d.String())
 		}
+	}
+	if f.HasError {
+		query.Set("has_error", "true")
 	}
 	if f.Limit != 0 {
 		query.Set("limit", strconv.Itoa(f.Limit))

@@ -49,6 +49,8 @@ type RequestRecord struct {
 
 	Failed bool `json:"failed,omitzero"` // Whether the request counts as failed: it got a server error or an incomplete response, or its client gave up waiting.
 
+	KeyExpired bool `json:"key_expired,omitzero"` // Whether the request was rejected because the key in `key_name` has expired.
+
 	LimitWaitMS float64 `json:"limit_wait_ms,omitzero"` // The milliseconds that the request waited for the home nodes of its limits. Time in a queue is not included.
 }
 

@@ -80,6 +80,8 @@ type RouteErrors struct {
 	Route  string  `json:"route"`  // The name of the route.
 	RPS    float64 `json:"rps"`    // The requests per second.
 	Errors float64 `json:"errors"` // The failed requests per second: server errors, incomplete responses, and clients that gave up waiting. Maintenance mode and `respond` do not count.
+
+	Hanging int `json:"hanging,omitzero"` // The number of requests in progress that have waited for a response five seconds longer than is usual for the route. Nodes before 0.10.0 do not count them.
 }
 
 // RegionFlow is the rate of requests that one region sends to another.

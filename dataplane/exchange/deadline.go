@@ -125,3 +125,12 @@ func Shorter(a, b time.Duration) time.Duration {
 	}
 	return a
 }
+
+// MaxPromptUpload is the size of a request body above which the client's speed decides when the response begins.
+const MaxPromptUpload = 256 << 10
+
+// ExpectsPromptResponse reports whether a long wait for the response is the upstream's fault. That is not so for a long
+// upload, or for a gRPC call, which may be a silent stream.
+func (x *Exchange) ExpectsPromptResponse() bool {
+	return !x.MayStaySilent() && (x.Body == nil || (x.Length >= 0 && x.Length <= MaxPromptUpload))
+}

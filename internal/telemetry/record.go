@@ -55,7 +55,8 @@ type Record struct {
 
 	SpanID uint64 // the span ID that side requests got as their parent; zero if there were none
 
-	KeyName string // the name of the tenant's stored API key; empty if the request has no such key
+	KeyName    string // the name of the tenant's stored API key; empty if the request has no such key
+	KeyExpired bool   // the request was rejected because that key has expired
 }
 
 // Clone returns a copy of r that shares no memory with it.
@@ -95,8 +96,9 @@ const (
 
 // Bits of the encoded Version.
 const (
-	onTrial   = 1 << 62
-	hasFailed = 1 << 61
+	onTrial    = 1 << 62
+	hasFailed  = 1 << 61
+	keyExpired = 1 << 60
 )
 
 // append encodes r. Only this process reads the result.
@@ -107,6 +109,9 @@ func (r *Record) append(b []byte) []byte {
 	}
 	if r.Failed {
 		version |= hasFailed
+	}
+	if r.KeyExpired {
+		version |= keyExpired
 	}
 	b = appendNumbers(b, r.Start.UnixNano(), int64(version), int64(r.Status), r.In, r.Out, int64(r.Took))
 	b = appendText(b, r.RequestID)
@@ -224,7 +229,8 @@ func decode(b []byte) (Record, error) {
 	r.Status = int(from.number())
 	r.OnTrial = r.Version&onTrial != 0
 	r.Failed = r.Version&hasFailed != 0
-	r.Version &^= onTrial | hasFailed
+	r.KeyExpired = r.Version&keyExpired != 0
+	r.Version &^= onTrial | hasFailed | keyExpired
 	r.In = from.number()
 	r.Out = from.number()
 	r.Took = time.Duration(from.number())

@@ -19,15 +19,17 @@ const (
 // but one goroutine must call Advance every SlotLength.
 type Traffic struct {
 	slot      atomic.Uint32 // current slot
+	waitSlot  atomic.Uint32 // current slot of waiting
 	elsewhere regionCounts
 	series    sync.Map // of *Series, by route
 	// slotsSincePrune counts the slots that form the idle baseline of a new series.
 	slotsSincePrune atomic.Int64
 	yield           func()
 
-	mu     sync.Mutex // guards filled, trends and the baselines; requests never take it
-	filled int        // complete slots, at most slots
-	trends *trend.Tracker
+	mu       sync.Mutex // guards filled, advanced, trends and the baselines; requests never take it
+	filled   int        // complete slots, at most slots
+	advanced time.Time  // when the current slot began
+	trends   *trend.Tracker
 }
 
 // NewTraffic returns an empty Traffic.
@@ -55,6 +57,7 @@ func (t *Traffic) all(next func(route string, s *Series) bool) {
 type Series struct {
 	traffic *Traffic
 	slots   atomic.Pointer[[slots + 1]slot] // one more than Window has: the current slot
+	waiting atomic.Pointer[waiting]
 
 	failures atomic.Uint64 // not a sum of the slots, which would miss a request that ends together with its slot
 
@@ -172,7 +175,11 @@ func (t *Traffic) Advance(now time.Time) {
 	defer t.mu.Unlock()
 	ended := t.slot.Load()
 	next := (ended + 1) % (slots + 1)
+	nextWait := (t.waitSlot.Load() + 1) % waitSlots
 	for route, s := range t.all {
+		if w := s.waiting.Load(); w != nil {
+			w.reuse(nextWait)
+		}
 		all := s.slots.Load()
 		if all == nil {
 			s.baseline.add(0, 0)
@@ -185,6 +192,8 @@ func (t *Traffic) Advance(now time.Time) {
 	t.trends.Advance(now)
 	t.elsewhere.clear(next)
 	t.slot.Store(next)
+	t.waitSlot.Store(nextWait)
+	t.advanced = now
 	t.filled = min(t.filled+1, slots)
 	t.slotsSincePrune.Add(1)
 }

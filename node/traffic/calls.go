@@ -54,6 +54,8 @@ func (l RequestLister) Calls() []admincalls.Call {
 					"error",
 					"Selects the requests with this error code of the gateway, such as `no_route`.",
 				),
+				admincalls.Boolean("has_error", "Selects the requests with any error code of the gateway.").
+					AddedIn("0.10.0"),
 				admincalls.Duration(
 					"slower_than",
 					"Selects the requests that took longer than this duration, such as `500ms`.",
@@ -92,6 +94,7 @@ func (l RequestLister) serveList(r *admincalls.Request) (any, error) {
 		Client:     q.Text("client"),
 		Status:     q.Text("status"),
 		Error:      q.Text("error"),
+		HasError:   q.Bool("has_error"),
 		SlowerThan: q.Duration("slower_than"),
 		Since:      q.Duration("since"),
 		Limit:      q.Int("limit"),

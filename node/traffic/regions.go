@@ -35,13 +35,14 @@ func briefCounts(routes, kept map[string]telemetry.Count, limit int) map[string]
 
 // regionCounts are the request counts of the nodes of one region.
 type regionCounts struct {
-	sum    telemetry.Count
-	to     map[string]uint64 // requests sent to other regions
-	routes map[string]briefCount
+	sum     telemetry.Count
+	to      map[string]uint64 // requests sent to other regions
+	routes  map[string]briefCount
+	hanging map[string]uint64 // by route
 }
 
 func newRegionCounts() *regionCounts {
-	return &regionCounts{to: map[string]uint64{}, routes: map[string]briefCount{}}
+	return &regionCounts{to: map[string]uint64{}, routes: map[string]briefCount{}, hanging: map[string]uint64{}}
 }
 
 // add adds the counts of a node, whose total is sum.
@@ -52,6 +53,10 @@ func (r *regionCounts) add(sum telemetry.Count, node *nodeCounts) {
 	}
 	for route, c := range node.Routes {
 		r.addRoute(route, c.Requests, c.Errors)
+	}
+	for route, n := range node.Hanging {
+		r.hanging[route] += n
+		r.addRoute(route, 0, 0) // it may have no request that has ended
 	}
 	for route, c := range node.Brief {
 		r.addRoute(route, c.Requests, c.Errors)
@@ -67,16 +72,21 @@ func (r *regionCounts) addRoute(route string, requests, errors uint64) {
 
 func (r *regionCounts) rates(name string) api.RegionTraffic {
 	region := api.RegionTraffic{Region: name, TrafficRates: ratesOf(r.sum), To: []api.RegionFlow{}}
-	if !isMeasured(r.sum) {
+	if !isMeasured(r.sum) && len(r.hanging) == 0 {
 		return region
 	}
-	rate := func(n uint64) float64 { return float64(n) / r.sum.Seconds }
+	rate := func(n uint64) float64 { return float64(n) / max(r.sum.Seconds, telemetry.SlotLength.Seconds()) }
 	for _, to := range slices.Sorted(maps.Keys(r.to)) {
 		region.To = append(region.To, api.RegionFlow{Region: to, RPS: rate(r.to[to])})
 	}
 	for _, route := range slices.Sorted(maps.Keys(r.routes)) {
 		c := r.routes[route]
-		rates := api.RouteErrors{Route: route, RPS: rate(c.Requests), Errors: rate(c.Errors)}
+		rates := api.RouteErrors{
+			Route:   route,
+			RPS:     rate(c.Requests),
+			Errors:  rate(c.Errors),
+			Hanging: int(r.hanging[route]),
+		}
 		region.Routes = append(region.Routes, rates)
 	}
 	return region

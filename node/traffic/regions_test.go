@@ -30,7 +30,7 @@ func TestEachRegionOfALargeMeshReportsAllOf200Routes(t *testing.T) {
 			}
 		}
 		counts.Advance(time.Time{})
-		cfg := Config{Node: fmt.Sprint(i), Region: region, Members: func() int { return 100 }, CallAll: callAll}
+		cfg := Config{Now: time.Now, Node: fmt.Sprint(i), Region: region, Members: func() int { return 100 }, CallAll: callAll}
 		nodes = append(nodes, New(cfg, counts))
 	}
 	one := 1 / telemetry.SlotLength.Seconds()
@@ -49,5 +49,24 @@ func TestEachRegionOfALargeMeshReportsAllOf200Routes(t *testing.T) {
 		if got := r.Routes[routes-1]; got != want[r.Region] {
 			t.Errorf("the quietest route of %s is %+v, want %+v", r.Region, got, want[r.Region])
 		}
+	}
+}
+
+func TestARegionWhoseRequestsAllHangReportsThem(t *testing.T) {
+	counts := telemetry.NewTraffic()
+	counts.Series("shop").BeginWait()
+	for range 5 {
+		counts.Advance(time.Now())
+	}
+	var node *Reports
+	callAll := func(_ context.Context, _ string, request []byte) []calls.Result {
+		data, err := node.Serve(request)
+		const ofOlderNode = `{"node":"b","region":"eu","routes":{}}`
+		return []calls.Result{{Node: "a", Data: data, Err: err}, {Node: "b", Data: []byte(ofOlderNode)}}
+	}
+	node = New(Config{Now: time.Now, Node: "a", Region: "eu", Members: func() int { return 2 }, CallAll: callAll}, counts)
+	got := node.BusiestTraffic(t.Context()).Regions[0].Routes
+	if want := (api.RouteErrors{Route: "shop", Hanging: 1}); len(got) != 1 || got[0] != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -129,6 +129,7 @@ func Describe(node settings.Identity, r *telemetry.Record) api.RequestRecord {
 		OnTrial:       r.OnTrial,
 		Tenant:        r.Tenant,
 		KeyName:       r.KeyName,
+		KeyExpired:    r.KeyExpired,
 		Priority:      r.Priority,
 		Limit:         r.Limit,
 		Upstream:      r.Upstream,

@@ -73,7 +73,7 @@ func (q *requestMatcher) wantsRegion(region string) bool { return q.Region == ""
 func (q *requestMatcher) matches(s *telemetry.Summary) bool {
 	differs := func(wanted string, got []byte) bool { return wanted != "" && wanted != string(got) }
 	switch {
-	case s.Forwarded, s.Took < q.SlowerThan, q.onlyFailed && !s.Failed:
+	case s.Forwarded, s.Took < q.SlowerThan, q.onlyFailed && !s.Failed, q.HasError && len(s.Error) == 0:
 		return false
 	case q.minStatus > 0 && (s.Status < q.minStatus || s.Status > q.maxStatus):
 		return false

@@ -72,6 +72,8 @@ type nodeCounts struct {
 
 	// Brief has the busiest routes that Routes leaves out.
 	Brief map[string]briefCount `json:"brief,omitempty"`
+
+	Hanging map[string]uint64 `json:"hanging,omitempty"` // by route; see telemetry.Traffic.Hanging
 }
 
 // total returns the sum of all routes.
@@ -92,6 +94,7 @@ func (r *Reports) counted() nodeCounts {
 		Region:    r.cfg.Region,
 		Routes:    r.traffic.Routes(),
 		Elsewhere: r.traffic.Elsewhere(),
+		Hanging:   r.traffic.Hanging(r.cfg.Now()),
 	}
 }
 

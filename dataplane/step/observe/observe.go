@@ -189,6 +189,7 @@ func (rec *Recorder) record(x *exchange.Exchange, err error, took time.Duration)
 	}
 	r.Tenant = tenantName(x)
 	r.KeyName = x.APIKey.Name
+	r.KeyExpired = x.APIKey.Expired
 	if x.LimitDecision.Limit != nil && x.LimitDecision.Verdict != quota.Allow {
 		r.Limit = x.LimitDecision.Limit.Name
 	}

@@ -57,14 +57,11 @@ func isAsConfigured(x *exchange.Exchange) bool {
 	})
 }
 
-// maxPromptUpload is the size of a request body above which the client's speed decides when the response begins.
-const maxPromptUpload = 256 << 10
-
 // upstreamWait returns how long the last attempt has waited for the response header. Unlike the duration of the request,
 // it does not depend on the length of a stream or a download.
 func upstreamWait(x *exchange.Exchange) time.Duration {
 	attempts := x.Scratch.Attempts
-	if len(attempts) == 0 || x.Result.BytesIn > maxPromptUpload {
+	if len(attempts) == 0 || x.Result.BytesIn > exchange.MaxPromptUpload {
 		return 0
 	}
 	return attempts[len(attempts)-1].Took

@@ -58,6 +58,22 @@ func (u *usualWaits) firstSlowClass() int {
 	return median + slowClasses
 }
 
+// UsualWait returns the time within which 99 % of a route's requests usually get a response, rounded up to the end of
+// its class. It is zero for a route without recent requests.
+func (t *Tracker) UsualWait(route string) time.Duration {
+	line := t.routes[route]
+	if line == nil {
+		return 0
+	}
+	classes := line.waits.classes[:]
+	most := 0.99 * sumOf(classes)
+	class := 0
+	for class < WaitClasses-1 && sumOf(classes[:class+1]) < most {
+		class++
+	}
+	return startOf(class + 1)
+}
+
 // slowWaits returns the counts of the slow classes among counts.
 func slowWaits[T any](u *usualWaits, counts *[WaitClasses]T) []T {
 	return counts[min(u.firstSlowClass(), WaitClasses):]

@@ -1,0 +1,53 @@
+package telemetry_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/meshgw/meshgw/internal/telemetry"
+)
+
+func TestARequestHangsFiveSecondsAfterTheUsualTimeOfItsRoute(t *testing.T) {
+	for _, test := range []struct{ usual, from time.Duration }{
+		{10 * time.Millisecond, 6 * time.Second},
+		{30 * time.Second, 38 * time.Second},
+		{time.Hour, 134 * time.Second},
+	} {
+		traffic := telemetry.NewTraffic()
+		series := traffic.Series("r")
+		series.AddRequest(telemetry.Request{Status: 200, Took: test.usual, Waited: test.usual})
+		wait := series.BeginWait()
+		start := time.Unix(1000, 0)
+		now := start
+		for waited := time.Duration(0); waited < 8*time.Minute; waited += telemetry.SlotLength {
+			now = start.Add(waited)
+			traffic.Advance(now)
+			series.BeginWait().End()
+			want := uint64(0)
+			if waited >= test.from {
+				want = 1
+			}
+			if got := traffic.Hanging(now)["r"]; got != want {
+				t.Fatalf("usually %v: %d requests hang after %v, want %d", test.usual, got, waited, want)
+			}
+		}
+		wait.End()
+		if got := traffic.Hanging(now); len(got) != 0 {
+			t.Errorf("usually %v: %v hang after the response", test.usual, got)
+		}
+	}
+}
+
+func TestCountingAWaitDoesNotAllocate(t *testing.T) {
+	series := telemetry.NewTraffic().Series("r")
+	if n := testing.AllocsPerRun(100, func() { series.BeginWait().End() }); n != 0 {
+		t.Errorf("%v allocations, want 0", n)
+	}
+}
+
+func BenchmarkWait(b *testing.B) {
+	series := telemetry.NewTraffic().Series("r")
+	for b.Loop() {
+		series.BeginWait().End()
+	}
+}
