@@ -16,7 +16,7 @@ import (
 const (
 	maxStreams         = 64               // one for each open status page
 	streamWriteTimeout = 10 * time.Second // for one write; slower clients are disconnected
-	heartbeatInterval  = 15 * time.Second // between comments on an idle stream, so that proxies do not close it
+	heartbeatInterval  = time.Second      // between comments, by which the status page notices a frozen node
 	refreshTimeout     = 10 * time.Second
 )
 

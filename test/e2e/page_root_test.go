@@ -97,7 +97,7 @@ func pageOfAMesh(t *testing.T, browser context.Context) {
 	p.picture("mesh-light")
 	p.scheme("dark")
 	p.picture("mesh-dark")
-	p.press("#request-close")
+	p.press("#requests-close")
 
 	w.start("eu-2", third...)
 	for _, tab := range []*tab{p, reader} {

@@ -67,6 +67,7 @@ func (n *pageNode) Mesh() api.Mesh {
 			Load: api.Load{CPU: float64(i%10) / 10, Inflight: i, RPS: float64(10 * i)},
 		})
 	}
+	m.Members[n.nodes-1].Node.StartedAt = time.Now().Add(-10 * time.Minute).Truncate(time.Minute)
 	return m
 }
 
@@ -78,6 +79,8 @@ func (n *pageNode) Limits(context.Context, string, bool) []api.LimitUse {
 			{Of: n.name, Kind: "rate", Home: n.name, Mode: n.name, Why: n.name, Users: []api.LimitUser{{Node: n.name, Demand: 5}}},
 			{Key: n.name, Of: "second" + n.name, Kind: "concurrency", Home: n.name, Mode: "normal"},
 		},
+	}, {
+		Limit: api.Limit{Name: "by-tenant", Rate: "5/s"}, Keys: []api.LimitKey{{Key: "ff", Kind: "rate", Mode: "normal"}},
 	}}
 }
 
@@ -104,7 +107,7 @@ func (n *pageNode) TrafficHistory(context.Context, api.TrafficHistoryOptions) (a
 }
 
 func (n *pageNode) Document(string, bool) (doc []byte, of api.RoutesVersion, err error) {
-	var table routetable.Spec
+	table := routetable.Spec{Limits: []routetable.Limit{{Name: "by-tenant", Key: []string{"tenant"}}}}
 	for i := range n.routes {
 		table.Routes = append(table.Routes, routetable.Route{Name: fmt.Sprintf("route-%04d%s", i, n.name), Hosts: []string{n.name}, Upstream: n.name})
 	}

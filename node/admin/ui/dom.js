@@ -33,14 +33,35 @@ export const hint = (node, text) => (node.title = printable(text));
 export function fill(node, key, make) {
   if (node.filled === key) return;
   node.filled = key;
-  node.replaceChildren(...nodes(make()));
+  keepingFocus(node, () => node.replaceChildren(...nodes(make())));
+}
+
+// keepingFocus calls update, which may move or remove the focused element within parent. The focus then returns to that
+// element, or goes to the element that has taken its place.
+function keepingFocus(parent, update) {
+  const focused = document.activeElement;
+  if (!parent.contains(focused)) return update();
+  const peers = () => [...parent.querySelectorAll(focused.tagName)];
+  const index = peers().indexOf(focused);
+  update();
+  if (document.activeElement === focused) return;
+  const next = focused.isConnected ? focused : (peers()[index] ?? peers().at(-1) ?? parent.closest("[tabindex]"));
+  next?.focus({ preventScroll: true });
+}
+
+// focusTitle leads to a section.
+export function focusTitle(section) {
+  const title = section.querySelector("h2");
+  title.tabIndex = -1;
+  title.focus({ preventScroll: true });
+  section.scrollIntoView({ block: "start" });
 }
 
 // keyed returns a function that updates the children of parent from a list of items. make
 // creates the element for a new key, change updates it.
 export function keyed(parent, keyOf, make, change) {
   const shown = new Map();
-  return (items) => {
+  const update = (items) => {
     const wanted = new Set();
     let at = parent.firstElementChild;
     for (const item of items) {
@@ -63,6 +84,7 @@ export function keyed(parent, keyOf, make, change) {
       }
     }
   };
+  return (items) => keepingFocus(parent, () => update(items));
 }
 
 // nameCells adds the names of their columns to cells. A phone shows a row as lines of text, without

@@ -1,16 +1,20 @@
 // Tells endpoints that are broken from endpoints that are meant to be out of service, and says why.
 
 import { few, lasting } from "./format.js";
+import { isFailing } from "./harm.js";
 
 export const isResting = (e) => e.state === "asleep" || e.state === "starting"; // until requests need it
 export const isStandby = (e) => e.state === "standby"; // a replica, which is meant to fail its strict health check
 export const isOut = (e) => !e.healthy && e.weight > 0 && !isResting(e) && !isStandby(e);
 
+// failsRequests reports whether an endpoint is in service although its rates show harm to clients.
+export const failsRequests = (e, rates) => e.healthy && e.weight > 0 && isFailing(rates?.errors, rates?.rps);
+
 export const regionOf = (e) => e.region || "all";
-export const toneOf = (e) => (e.weight === 0 || isResting(e) || isOut(e) ? "warn" : "good");
+export const toneOf = (e, rates) => (failsRequests(e, rates) ? "bad" : e.weight === 0 || isResting(e) || isOut(e) ? "warn" : "good");
 
 const drainWord = (e) => (e.keeps_sessions ? "sessions only" : "drained");
-export const wordOf = (e) => (e.weight === 0 ? drainWord(e) : isResting(e) || isStandby(e) ? e.state : e.healthy ? "healthy" : "unhealthy");
+export const wordOf = (e, rates) => (failsRequests(e, rates) ? "failing" : e.weight === 0 ? drainWord(e) : isResting(e) || isStandby(e) ? e.state : e.healthy ? "healthy" : "unhealthy");
 
 // causeOf says why an endpoint is unhealthy, as the doctor does: without the node that has
 // found it, since all are listed.

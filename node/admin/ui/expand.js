@@ -1,5 +1,6 @@
 // Rows that open to show more.
 
+import { onAddress } from "./address.js";
 import { el, put } from "./dom.js";
 
 export class Expander {
@@ -21,9 +22,13 @@ export class Expander {
     });
   }
 
-  // open opens a row as if the user had done so.
-  open(key) {
-    this.#chosen.set(key, true);
+  // followAddress keeps the row open that the address names.
+  followAddress(kind, keyOf = (name) => name) {
+    onAddress(kind, (name, previous) => {
+      if (previous !== undefined) this.#chosen.delete(keyOf(previous));
+      if (name !== undefined) this.#chosen.set(keyOf(name), true);
+      this.#draw();
+    });
   }
 
   // head fills the first cell of an item's row: a button with the name, followed by what more() returns.

@@ -73,6 +73,7 @@ function draw() {
   const columns = JSON.stringify(regions.map((r) => [r.name, !r.routes, isDrained(r.name)]));
   const tables = Map.groupBy(found.slice(0, shown), (_, i) => Math.floor(i / rowsPerTable));
   byID("grid").style.setProperty("--regions", regions.length);
+  byID("grid").style.setProperty("--name", Math.max(0, ...services.map((service) => service.name.length)));
   update([...tables].map(([i, some]) => ({ key: `${i} ${columns}`, regions, rows: some })));
 
   const failing = [...rows.values()].filter((row) => row.severity === severities.bad).length;

@@ -2,7 +2,7 @@
 // region's nodes, wherever their requests are served.
 
 import { isOut } from "./endpointstate.js";
-import { rate } from "./format.js";
+import { count, rate, several } from "./format.js";
 import { isFailing } from "./harm.js";
 
 const noticeableShare = 0.01; // of failed requests; a large service always has a few errors
@@ -36,12 +36,20 @@ export function cellOf(service, region, upstream, seconds) {
   const rps = used.reduce((sum, r) => sum + r.rps, 0);
   const errors = used.reduce((sum, r) => sum + r.errors, 0);
   const fault = faultOf(upstream, region.name);
+  const hanging = used.reduce((sum, r) => sum + (r.hanging ?? 0), 0);
+  const isHarmed = isFailing(errors, rps, seconds);
+  if (hanging > 0 && !isHarmed) {
+    // Each hanging request counts as if it had failed just now.
+    const level = isFailing(errors + hanging / 10, rps + hanging / 10) ? "bad" : "warn";
+    const others = rps > 0 ? `${successOf(errors / rps)} of the other ${rate(rps)} requests/s succeed` : "no request has ended";
+    return { level, text: `${count(hanging)} ${hanging === 1 ? "hangs" : "hang"}`, about: `${hangingText(hanging)}, and ${others}`, errors };
+  }
   if (rps === 0) {
     if (fault) return { level: "warn", text: "! –", about: `no requests, and ${fault.about}`, errors };
     return { level: "idle", text: "–", about: "no requests", errors };
   }
   const hasErrors = errors >= noticeableShare * rps;
-  const [level, mark] = markOf(isFailing(errors, rps, seconds), hasErrors, fault);
+  const [level, mark] = markOf(isHarmed, hasErrors, fault);
   const success = successOf(errors / rps);
   const listed = hasErrors ? used.filter((r) => r.errors > 0) : used;
   // The route is the better condition, because a request that fails before it is forwarded has no upstream.
@@ -49,11 +57,13 @@ export function cellOf(service, region, upstream, seconds) {
   return {
     level,
     text: `${mark} ${success}`.trim(),
-    about: `${success} of ${rate(rps)} requests/s succeed${fault ? `, and ${fault.about}` : ""}`,
+    about: `${success} of ${rate(rps)} requests/s succeed${hanging > 0 ? `, ${hangingText(hanging)}` : ""}${fault ? `, and ${fault.about}` : ""}`,
     errors,
     conditions: { ...selected, region: region.name, ...(hasErrors && { status: "failed" }) },
   };
 }
+
+export const hangingText = (n) => `${several(n, "request")} ${n === 1 ? "is" : "are"} waiting much longer than usual`;
 
 function markOf(isHarmed, hasErrors, fault) {
   if (isHarmed) return ["bad", "✕"];

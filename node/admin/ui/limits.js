@@ -7,8 +7,14 @@ import { requestsLink } from "./requests.js";
 import { matches, onSearch, rowsOf, showRest } from "./search.js";
 
 let limits = [];
+let keyedLimits = new Set(); // the names of the limits that count each client separately
 const update = keyed(byID("limits-body"), (l) => l.name, () => rowOf(["", "", "wide", "n", "n", "n", "rejected", "fold"]), change);
 onSearch(draw);
+
+export function showTable(table) {
+  keyedLimits = new Set(table.limits?.filter((l) => l.key?.length > 0).map((l) => l.name));
+  draw();
+}
 
 export function showLimits(now) {
   limits = now;
@@ -37,7 +43,7 @@ function change(row, l) {
   put(cells[4], count(l.allowed));
   put(cells[5], count(l.refused), l.refused > 0 ? "n warn" : "n");
   fill(cells[6], JSON.stringify(l.rejected ?? []), () => (l.rejected ?? []).slice(0, 5).map(rejectedLine));
-  fill(cells[7], JSON.stringify(l.keys), () => usersOf(l, cells[7]));
+  fill(cells[7], JSON.stringify([l.keys, clientOf(l, {})]), () => usersOf(l, cells[7]));
 }
 
 const subjectOf = (c) => (c.tenant ? `tenant=${c.tenant}` : `client_ip=${c.client_ip}`);
@@ -49,9 +55,14 @@ function rejectedLine(c) {
   return el("p", {}, el("strong", {}, ...(c.tenant ? ["tenant=", linkTo("tenant", c.tenant)] : [subjectOf(c)])), ` ${rate(c.rps)}/s`, requestsLink(conditions, subjectOf(c), several(c.requests, "request")));
 }
 
-const clientOf = (k) => k.of || (k.kind === "concurrency" ? "concurrent requests" : "all requests");
+// A node knows a client only by a hash if another node has served it.
+function clientOf(l, k) {
+  if (k.of) return k.of;
+  if (keyedLimits.has(l.name.split("@")[0])) return "unknown client";
+  return k.kind === "concurrency" ? "concurrent requests" : "all requests";
+}
 
-const nameOf = (k) => (k.region ? `${clientOf(k)} in ${k.region}` : clientOf(k));
+const nameOf = (l, k) => (k.region ? `${clientOf(l, k)} in ${k.region}` : clientOf(l, k));
 
 const useOf = (k, user) => (k.kind === "concurrency" ? user.demand : user.rate);
 
@@ -65,7 +76,7 @@ function line(l, k) {
 }
 
 function entry(tag, l, k) {
-  const node = el(tag, {}, el("strong", {}, nameOf(k)), el("span", { class: "soft" }, line(l, k)));
+  const node = el(tag, {}, el("strong", {}, nameOf(l, k)), el("span", { class: "soft" }, line(l, k)));
   if (k.mode !== "normal") node.append(" ", el("span", { class: "pill warn" }, k.mode), " ", el("span", {}, k.why ?? ""));
   return node;
 }

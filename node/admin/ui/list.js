@@ -2,7 +2,7 @@
 
 import { byID, fill, keyed, pill, put, rowOf } from "./dom.js";
 import { several } from "./format.js";
-import { matches, onSearch, rowsOf, showRest } from "./search.js";
+import { isExactly, matches, onSearch, rowsOf, showRest } from "./search.js";
 
 // list returns the function that shows the rows of the section for this noun. A row has a key and cells, and
 // isProblem if it must stay visible in a long list. A cell is a text, or a state as [word, class].
@@ -14,6 +14,7 @@ export function list(noun, classes) {
   let rows = [];
   const draw = () => {
     const found = rows.filter((row) => matches(row.key, ...row.cells.map((cell) => (Array.isArray(cell) ? cell[0] : cell))));
+    found.sort((a, b) => isExactly(String(b.key)) - isExactly(String(a.key)));
     const shown = rowsOf(found.length, found.filter((row) => row.isProblem).length, 8, section);
     update(found.slice(0, shown));
     put(byID(`${section}-count`), several(rows.length, noun));

@@ -1,6 +1,7 @@
 // Start of the status page: passes the data of each topic to the modules that show it.
 
 import { learnRole } from "./actions.js";
+import { followAddress } from "./address.js";
 import * as cache from "./cache.js";
 import { showBans } from "./clients.js";
 import * as dns from "./dns.js";
@@ -8,25 +9,22 @@ import { byID, put } from "./dom.js";
 import * as drains from "./drains.js";
 import { showEvents } from "./events.js";
 import * as figures from "./figures.js";
-import { clock, few } from "./format.js";
+import { few } from "./format.js";
 import * as grid from "./grid.js";
-import { showHistory } from "./hour.js";
+import * as hour from "./hour.js";
 import { showLimits } from "./limits.js";
-import { followLink } from "./links.js";
 import * as listeners from "./listeners.js";
 import * as map from "./map.js";
 import * as member from "./member.js";
 import * as nodes from "./nodes.js";
 import { showDoctor } from "./problems.js";
-import { listNamed } from "./requests.js";
 import * as routes from "./routes.js";
 import * as service from "./service.js";
 import { showFindings } from "./sorting.js";
 import * as storedTenants from "./storedtenants.js";
-import { follow, onToken } from "./stream.js";
+import { follow } from "./stream.js";
 import * as table from "./table.js";
-import * as tenant from "./tenant.js";
-import { traceNamed } from "./trace.js";
+import "./trace.js";
 import { showTrial } from "./trial.js";
 import * as upstreams from "./upstreams.js";
 
@@ -61,6 +59,7 @@ const topics = {
     members = m.members.filter((one) => one.status !== "left");
     member.showMembers(members);
     grid.showMembers(members);
+    hour.showMembers(members);
     showMembers();
   },
   traffic(t) {
@@ -83,7 +82,7 @@ const topics = {
   bans: showBans,
   certificates: listeners.showCertificates,
   events: showEvents,
-  history: showHistory,
+  history: hour.showHistory,
 };
 
 function showMaintenance(hosts) {
@@ -102,43 +101,9 @@ function title() {
   if (document.title !== `${said}${name} · meshgw`) document.title = `${said}${name} · meshgw`;
 }
 
-let lost; // when the connection ended
-
-function connection(word, text) {
-  if (word === "on") {
-    lost = undefined;
-    learnRole().catch(() => {}); // without a role, no changes are offered
-  }
-  if (word === "off") lost ??= clock(Date.now());
-  document.body.classList.toggle("stale", lost !== undefined);
-  put(byID("connection"), lost ? `no connection since ${lost}` : text, `connection ${lost ? "off" : word}`);
-}
-
-// Asks the user for a token only once, even if several requests need it.
-onToken(
-  (wrong, file) =>
-    new Promise((given) => {
-      const dialog = byID("token");
-      put(byID("token-wrong"), wrong ? "The node does not accept this token." : "");
-      put(byID("token-file"), file ? `On the node's machine, the file ${file} has one.` : "");
-      dialog.showModal();
-      dialog.oncancel = (event) => event.preventDefault();
-      byID("token-form").onsubmit = (event) => {
-        event.preventDefault();
-        const value = byID("token-value").value.trim();
-        byID("token-value").value = "";
-        dialog.close();
-        given(value);
-      };
-    }),
+followAddress();
+follow(
+  "/v1/live?page=1",
+  (topic, data) => topics[topic]?.(data),
+  () => learnRole().catch(() => {}), // without a role, no changes are offered
 );
-
-traceNamed();
-listNamed();
-followLink();
-service.panel.followAddress();
-tenant.panel.followAddress();
-window.addEventListener("hashchange", traceNamed);
-window.addEventListener("hashchange", listNamed);
-window.addEventListener("hashchange", followLink);
-follow("/v1/live?page=1", (topic, data) => topics[topic]?.(data), connection);

@@ -1,5 +1,6 @@
 // A section about one named object, which an address such as /#service=shop opens. It loads only while it is open.
 
+import { view } from "./address.js";
 import { byID, keyed, put, rowOf } from "./dom.js";
 
 const refreshEvery = 5000; // ms
@@ -18,24 +19,7 @@ export class Panel {
     this.#kind = kind;
     this.#load = load;
     this.#show = show;
-    byID(`${kind}-close`).addEventListener("click", () => {
-      this.#close();
-      history.replaceState(null, "", location.pathname);
-      byID("search-text").focus();
-    });
-    window.addEventListener("hashchange", () => this.followAddress());
-    // A click on the link of the current address causes no hashchange.
-    document.addEventListener("click", ({ target }) => {
-      if (target.hash && target.hash === location.hash) this.followAddress();
-    });
-  }
-
-  // followAddress opens the object that the address of the page names. The panel stays open beside a list of requests,
-  // and closes at any other address.
-  followAddress() {
-    const [[kind, name] = []] = new URLSearchParams(location.hash.slice(1));
-    if (kind === this.#kind && name) this.#open(name);
-    else if (kind !== "request" && kind !== "requests") this.#close();
+    view(kind, (name) => (name === undefined ? this.#close() : this.#open(name)));
   }
 
   // reload loads the object again at once.
@@ -49,20 +33,15 @@ export class Panel {
   }
 
   #open(name) {
-    const [section, title] = [byID(this.#kind), byID(`${this.#kind}-title`)];
     this.name = name;
-    put(title, `${this.#kind[0].toUpperCase()}${this.#kind.slice(1)} ${name}`);
+    put(byID(`${this.#kind}-title`), `${this.#kind[0].toUpperCase()}${this.#kind.slice(1)} ${name}`);
     this.#show(undefined);
-    section.hidden = false;
-    title.focus({ preventScroll: true });
-    requestAnimationFrame(() => section.scrollIntoView({ block: "start" })); // after another panel has closed
     this.reload();
   }
 
   #close() {
     this.name = undefined;
     this.#round++;
-    byID(this.#kind).hidden = true;
   }
 
   async #poll(round, isFirst = true) {

@@ -1,6 +1,7 @@
 // What is wrong, the worst first, and what to do: the incidents of the doctor, in its words and its order.
 
 import { actionButton } from "./actions.js";
+import { visit } from "./address.js";
 import { undo } from "./changes.js";
 import { byID, el, fill, hint, keyed, put } from "./dom.js";
 import { few, lasting, moment, several } from "./format.js";
@@ -8,7 +9,6 @@ import { linkTo } from "./links.js";
 import { requestsLink } from "./requests.js";
 import { undrainNode } from "./rotation.js";
 import { find } from "./search.js";
-import { trace } from "./trace.js";
 
 // The label and the colour of each state. Red is only for harm.
 const states = {
@@ -135,7 +135,7 @@ function placesOf({ what, nodes, asked }) {
 
 // remedies returns the buttons that repair a finding, or that show its subject on this page.
 function remedies(f) {
-  if (f.request_id) return [readButton("Trace", () => trace(f.request_id), `request ${f.request_id}`)];
+  if (f.request_id) return [readButton("Trace", () => visit({ request: f.request_id }), `request ${f.request_id}`)];
   if (f.code === "drain_forgotten") return f.nodes.map((node) => actionButton("Undrain", () => undrainNode(node), node));
   if (f.code === "harmful_change" && f.change) return [actionButton("Undo", () => undo(f.change), `version ${f.change}`)];
   if (f.upstream) return [readButton("Show", () => find(f.upstream, "upstreams"), f.upstream)];

@@ -1,8 +1,8 @@
 // What all tables of requests have in common.
 
-import { el, put, rowOf } from "./dom.js";
+import { address, visit } from "./address.js";
+import { byID, el, keyed, put, rowOf } from "./dom.js";
 import { moment } from "./format.js";
-import { trace } from "./trace.js";
 
 export const requestKey = (r) => `${r.node} ${r.time} ${r.request_id}`;
 
@@ -13,13 +13,22 @@ export function requestRow(r, columns) {
   const [time, node, status, ...rest] = row.cells;
   time.append(el("button", { type: "button", class: "expand", "aria-label": `Trace request ${r.request_id}` }, moment(r.time)));
   put(node, r.node);
-  put(status, `${r.status} ${r.error ?? r.grpc_status ?? ""}`.trim(), r.failed ? "bad" : r.error ? "warn" : "");
+  put(status, `${r.status} ${r.error ?? r.grpc_status ?? ""}${r.key_expired ? " (key expired)" : ""}`.trim(), r.failed ? "bad" : r.error ? "warn" : "");
   columns.forEach(([, content], i) => (content instanceof Node ? rest[i].append(content) : put(rest[i], content ?? "")));
   put(rest.at(-1), `${r.method} ${r.host}${r.path}`);
   row.addEventListener("click", ({ target }) => {
-    if (getSelection().isCollapsed && !target.closest("a")) trace(r.request_id); // selecting text is no click
+    if (getSelection().isCollapsed && !target.closest("a")) visit({ request: r.request_id }, time.firstChild); // selecting text is no click
   });
   return row;
+}
+
+// latestRequests returns the function that shows the latest requests in the body of a table. A request stays while it
+// has the focus or its trace is open, so that the user does not lose their place. columnsOf is for requestRow.
+export function latestRequests(id, columnsOf) {
+  const body = byID(id);
+  const update = keyed(body, requestKey, (r) => requestRow(r, columnsOf(r)), (row, r) => (row.request = r));
+  const isInUse = (row) => row.contains(document.activeElement) || row.request.request_id === address().request;
+  return (requests) => update(requests.length === 0 ? [] : [...requests, ...[...body.rows].filter(isInUse).map((row) => row.request)]);
 }
 
 // missingFrom says which nodes have not contributed to some responses. It is empty if all have.

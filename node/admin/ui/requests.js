@@ -1,5 +1,6 @@
 // The recent requests of all nodes that meet some conditions. Each row opens its trace.
 
+import { address, go, hashOf, view } from "./address.js";
 import { showCommonest } from "./commonest.js";
 import { byID, el, keyed, put } from "./dom.js";
 import { lasting, millis, several } from "./format.js";
@@ -7,51 +8,35 @@ import { linkTo } from "./links.js";
 import { requestKey, requestRow } from "./requestrow.js";
 import { get } from "./stream.js";
 
-const section = byID("requests");
 const form = byID("requests-form");
-const prefix = "#requests=";
 const update = keyed(byID("requests-body"), requestKey, make, () => {});
 const listed = 200; // requests; enough to show which values are common
 let latest = 0; // number of the last search: slower results of older searches are ignored
 
 // requestsAddress returns the address of the list for some conditions.
-export const requestsAddress = (conditions) => prefix + encodeURIComponent(new URLSearchParams(conditions));
+export const requestsAddress = (conditions) => hashOf({ requests: new URLSearchParams(conditions) });
 
 // requestsLink returns a link to the list for some conditions, which are an object or the query of GET /v1/requests.
 export const requestsLink = (conditions, about, text = "requests") =>
   el("a", { class: "requests", href: requestsAddress(conditions), "aria-label": `List the requests of ${about}` }, text);
 
-// listNamed shows the list that the address of the page names.
-export function listNamed() {
-  if (!location.hash.startsWith(prefix)) return;
-  const conditions = new URLSearchParams(new URLSearchParams(location.hash.slice(1)).get("requests"));
-  for (const input of form.querySelectorAll("input")) input.value = conditions.get(input.name) ?? "";
-  section.hidden = false;
-  byID("requests-title").focus({ preventScroll: true });
-  section.scrollIntoView({ block: "start" });
-  load();
-}
-
-// A click on the link of the current address causes no hashchange.
-document.addEventListener("click", ({ target }) => {
-  if (target.hash && target.hash === location.hash) listNamed();
-});
+view("requests", load);
 
 form.addEventListener("submit", (event) => {
   event.preventDefault();
-  load();
+  submit();
 });
 
-byID("requests-close").addEventListener("click", () => {
-  section.hidden = true;
-  history.replaceState(null, "", location.pathname);
-  byID("search-text").focus();
-});
+const entered = () => new URLSearchParams([...new FormData(form)].map(([name, value]) => [name, value.trim()]).filter(([, value]) => value));
 
-async function load() {
+const submit = () => go({ ...address(), requests: String(entered()) }, { again: ["requests"] });
+
+async function load(query) {
   const mine = ++latest;
-  const conditions = new URLSearchParams([...new FormData(form)].map(([name, value]) => [name, value.trim()]).filter(([, value]) => value));
-  history.replaceState(null, "", prefix + encodeURIComponent(conditions));
+  if (query === undefined) return;
+  const named = new URLSearchParams(query);
+  for (const input of form.querySelectorAll("input")) input.value = named.get(input.name) ?? "";
+  const conditions = entered();
   conditions.set("mesh", 1);
   conditions.set("limit", listed);
   put(byID("requests-count"), "searching on all nodes…", "soft");
@@ -71,7 +56,7 @@ async function load() {
 function narrow(name, value) {
   form.elements[name].value = value;
   form.elements[name].focus();
-  load();
+  submit();
 }
 
 function show({ requests, more, nodes, unanswered }) {

@@ -3,7 +3,7 @@
 import { byID, el, fill, keyed, put, rowOf } from "./dom.js";
 import { detailsRow, Expander } from "./expand.js";
 import { bytes, millis, percent, rate, several } from "./format.js";
-import { linkTo, onLink, permalink } from "./links.js";
+import { linkTo, permalink } from "./links.js";
 import { hasTLS } from "./listeners.js";
 import { past } from "./past.js";
 import { requestsLink } from "./requests.js";
@@ -23,7 +23,7 @@ const order = new Order("routes", draw);
 const expander = new Expander(draw);
 const update = keyed(byID("routes-body"), (item) => item.key, make, change);
 onSearch(draw);
-onLink("route", (name) => expander.open(name));
+expander.followAddress("route");
 
 export function showTable(table) {
   rules = new Map((table.routes ?? []).map((r) => [r.name, { route: r, text: readable(ruleOf(r)) }]));

@@ -1,23 +1,34 @@
 // One search for all lists. It hides what does not match; sections listen for changes.
 
-import { byID, el, fill } from "./dom.js";
+import { address, go, onAddress, visit } from "./address.js";
+import { byID, el, fill, focusTitle } from "./dom.js";
 
 const box = byID("search-text");
 const listeners = [];
 let wanted = "";
 
+// A search adds one entry to the history, however many keys it takes.
 box.addEventListener("input", () => {
-  wanted = box.value.trim().toLowerCase();
-  document.body.classList.toggle("searching", wanted !== "");
-  for (const changed of listeners) changed();
+  const others = { ...address(), route: undefined, upstream: undefined, section: undefined };
+  go({ ...others, search: box.value || undefined }, { replace: address().search !== undefined });
 });
 
-// A link to a section that the search hides ends the search.
-document.querySelector("nav").addEventListener("click", ({ target }) => {
-  if (target.hash && !byID(target.hash.slice(1))?.checkVisibility()) search("");
-});
+// A link to a route or an upstream searches for it, which finds it even in a long list.
+for (const kind of ["search", "route", "upstream"]) {
+  onAddress(kind, (name) => {
+    const { search, route, upstream } = address();
+    const text = search ?? route ?? upstream ?? "";
+    if (box.value !== text) box.value = text;
+    wanted = text.trim().toLowerCase();
+    document.body.classList.toggle("searching", wanted !== "");
+    for (const changed of listeners) changed();
+    if (name !== undefined && kind !== "search") focusTitle(byID(`${kind}s`));
+  });
+}
 
 export const onSearch = (changed) => listeners.push(changed);
+
+export const searchText = () => box.value.trim();
 
 export const searching = () => wanted !== "";
 
@@ -27,19 +38,13 @@ export const matches = (...texts) => wanted === "" || texts.some((text) => text 
 // isExactly reports whether the user searches for this whole name. Such an entry comes first in its list.
 export const isExactly = (name) => wanted !== "" && name.toLowerCase() === wanted;
 
-// search searches for a text as if the user had entered it.
-export function search(text) {
-  box.value = text;
-  box.dispatchEvent(new Event("input"));
-}
-
 // find searches for a text and leads to a section.
-export function find(text, section) {
-  search(text);
-  const title = byID(`${section}-title`);
-  title.tabIndex = -1;
-  title.focus({ preventScroll: true });
-  byID(section).scrollIntoView({ block: "start" });
+export const find = (text, section) => visit({ search: text || undefined, section });
+
+// markFound records whether the search finds anything in a section. If not, the section shrinks to its title.
+export function markFound(section, found) {
+  byID(section).dataset.found = found > 0;
+  byID(section).classList.toggle("unmatched", wanted !== "" && found === 0);
 }
 
 const unfolded = new Map(); // section -> whether the user wants to see all its entries
@@ -61,7 +66,7 @@ export function showRest(section, shown, found, all, none) {
   const hidden = `and ${more.toLocaleString("en-US")} more${canFold ? " " : ": search to find them"}`;
   const text = more > 0 ? hidden : found > 0 ? "" : all > 0 ? "nothing here matches the search" : none;
   fill(byID(`${section}-rest`), `${canFold} ${text}`, () => [text, canFold && foldButton(section)].filter(Boolean));
-  byID(section).classList.toggle("unmatched", wanted !== "" && found === 0);
+  markFound(section, found);
 }
 
 function foldButton(section) {

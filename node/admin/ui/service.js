@@ -5,12 +5,12 @@ import { byID, el, fill, keyed, pill, put } from "./dom.js";
 import { isDrained } from "./drains.js";
 import { isOut, reasonOf, regionOf, toneOf, wordOf } from "./endpointstate.js";
 import { byName, millis, percent, rate } from "./format.js";
-import { faultOf } from "./gridcells.js";
+import { faultOf, hangingText } from "./gridcells.js";
 import { isFailing } from "./harm.js";
 import { linkTo } from "./links.js";
 import { Panel, rowsIn } from "./panel.js";
 import { incidentList } from "./problems.js";
-import { missingFrom, requestKey, requestRow } from "./requestrow.js";
+import { latestRequests, missingFrom, requestKey } from "./requestrow.js";
 import { requestsLink } from "./requests.js";
 import { changesOf, concerns, scopeOf } from "./servicescope.js";
 import { get } from "./stream.js";
@@ -32,7 +32,7 @@ const updateIncidents = incidentList(byID("service-incidents"));
 const updateRegions = rowsIn("service-regions", ["", "n", "n", "fold"], (r) => r.region, changeRegion);
 const updateRoutes = rowsIn("service-routes", ["", "n", "n", "n", "n"], (r) => r.route, changeRoute);
 const updateEndpoints = rowsIn("service-endpoints", ["rule", "", "", "n", "n", "n", "fold"], (e) => `${e.upstream} ${e.url} ${e.region}`, changeEndpoint);
-const updateFailures = keyed(byID("service-failures"), requestKey, (r) => requestRow(r, [["n", millis(r.duration_ms)], ["", r.attempts.at(-1)?.endpoint]]), () => {});
+const updateFailures = latestRequests("service-failures", (r) => [["n", millis(r.duration_ms)], ["", r.attempts.at(-1)?.endpoint]]);
 const updateChanges = keyed(byID("service-changes"), (c) => `${panel.name} ${c.id}`, (c) => changeItem(c, c.id), () => {});
 
 export function showTable(now, changes) {
@@ -119,9 +119,9 @@ function drawTraffic({ upstreams, routes, shared }) {
   const upstream = upstreams.length === 1 ? status.upstreams.find((u) => u.name === upstreams[0]) : undefined;
   updateRegions(traffic.regions.map(({ region, routes: all = [] }) => {
     const used = all.filter((r) => counted.includes(r.route));
-    const sum = (field) => used.reduce((total, r) => total + r[field], 0);
+    const sum = (field) => used.reduce((total, r) => total + (r[field] ?? 0), 0);
     const drained = isDrained(region) || upstreams.some((name) => isDrained(region, name));
-    return { region, rps: sum("rps"), errors: sum("errors"), notes: [drained && "drained", faultOf(upstream, region)?.about] };
+    return { region, rps: sum("rps"), errors: sum("errors"), notes: [sum("hanging") > 0 && hangingText(sum("hanging")), drained && "drained", faultOf(upstream, region)?.about] };
   }));
   const origin = routes.length === 0 && shared.length > 0 ? "These are the figures of the shared routes." : "";
   put(byID("service-regions-rest"), `${origin} ${missingFrom(traffic)}`.trim());
@@ -161,7 +161,7 @@ function changeEndpoint(cells, e) {
   const { rps = 0, errors = 0, latency_ms: latency } = e.rates ?? {};
   put(cells[0], e.url);
   put(cells[1], regionOf(e));
-  pill(cells[2], wordOf(e), toneOf(e));
+  pill(cells[2], wordOf(e, e.rates), toneOf(e, e.rates));
   put(cells[3], loaded?.endpoints ? rate(rps) : "–");
   put(cells[4], loaded?.endpoints ? rate(errors) : "–", isFailing(errors, rps) ? "n bad" : "n");
   put(cells[5], millis(latency || undefined));
@@ -174,5 +174,5 @@ function drawFailures({ upstreams, routes }) {
   const conditions = routes.length === 1 ? { route: routes[0] } : { upstream: upstreams[0] };
   const none = error?.message ?? (loaded ? "No failed request is on record." : "loading…");
   const link = () => requestsLink({ ...conditions, status: "failed" }, "this service", "List more failed requests");
-  fill(byID("service-failures-rest"), `${panel.name} ${failures.length} ${none} ${missing}`, () => [failures.length > 0 ? link() : none, ` ${missing}`]);
+  fill(byID("service-failures-rest"), `${panel.name} ${failures.length > 0} ${none} ${missing}`, () => [failures.length > 0 ? link() : none, ` ${missing}`]);
 }

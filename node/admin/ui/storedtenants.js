@@ -4,7 +4,7 @@ import { byID, fill, keyed, pill, put, rowOf } from "./dom.js";
 import { several } from "./format.js";
 import { linkTo } from "./links.js";
 import { requestsLink } from "./requests.js";
-import { onSearch } from "./search.js";
+import { markFound, onSearch, searchText } from "./search.js";
 import { get } from "./stream.js";
 
 const refreshAfter = 10_000; // ms
@@ -12,14 +12,36 @@ const typingPause = 200; // ms
 
 const section = byID("stored");
 const update = keyed(byID("stored-body"), (t) => t.name, () => rowOf(["", "", "", "fold", "", "act"]), change);
-let asked = 0; // counts the requests, so that a late response is ignored
 let askedAt = -Infinity;
 let typing;
+let listed = []; // the stored tenants on the page
+let defined = []; // the tenants of the route table
 
 onSearch(() => {
   clearTimeout(typing);
   typing = setTimeout(load, typingPause);
 });
+
+export function showTable(table) {
+  defined = table.tenants ?? [];
+  showSections();
+}
+
+// The link Tenants leads to the stored tenants if there are no others.
+function showSections() {
+  const hasOnlyStored = !section.hidden && defined.length === 0;
+  byID("tenants").hidden = hasOnlyStored;
+  byID("tenants-link").href = hasOnlyStored ? "#stored" : "#tenants";
+}
+
+// isTenant reports whether the search has found a tenant with exactly this name.
+export const isTenant = (name) => [...defined, ...listed].some((t) => t.name === name);
+
+// searchNow searches without waiting for more keys.
+export function searchNow() {
+  clearTimeout(typing);
+  return load();
+}
 
 // refresh loads the tenants again, unless they are recent.
 export function refresh() {
@@ -27,21 +49,26 @@ export function refresh() {
 }
 
 async function load() {
-  const number = ++asked;
   askedAt = performance.now();
-  const search = byID("search-text").value.trim();
+  const search = searchText();
+  const isWanted = () => search === searchText(); // the response to an earlier text may come late
   const query = new URLSearchParams({ search, limit: search ? 32 : 8 });
   try {
     const page = await get(`/v1/tenants?${query}`);
-    if (number === asked) show(page, search);
+    const isExact = (t) => t.name === search;
+    // The exact name may be on a later page.
+    const exact = page.tenants.find(isExact) ?? (search && page.next ? await get(`/v1/tenants/${encodeURIComponent(search)}`).catch(() => ({})) : {});
+    if (isWanted()) show({ ...page, tenants: [...[exact].filter(isExact), ...page.tenants] });
   } catch (error) {
-    if (number === asked) put(byID("stored-rest"), `could not load the tenants: ${error.message}`);
+    if (isWanted()) put(byID("stored-rest"), `could not load the tenants: ${error.message}`);
   }
 }
 
-function show({ tenants, total, next }, search) {
+function show({ tenants, total, next }) {
   section.hidden = total === 0;
-  section.classList.toggle("unmatched", search !== "" && tenants.length === 0);
+  listed = tenants;
+  showSections();
+  markFound("stored", tenants.length);
   update(tenants);
   put(byID("stored-count"), several(total, "tenant"));
   const none = tenants.length === 0 ? "nothing here matches the search" : "";

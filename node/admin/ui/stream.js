@@ -1,38 +1,30 @@
 // Requests and server-sent events, with a token if the node requires one. The stream is
 // read with fetch, because EventSource cannot send a token.
 
+import { isStale, markCurrent, markStale } from "./freshness.js";
+import { askForToken } from "./token.js";
+
 const tokenKey = "meshgw-token";
 
-// askUser asks the user for a token and returns a promise of it. It gets whether the last one was wrong, and
-// the file that has one for programs on the node's machine, if this is its browser.
-let askUser;
-let pendingToken;
-
-export function onToken(f) {
-  askUser = f;
-}
-
-function token(wrong, file) {
-  pendingToken ??= askUser(wrong, file).then((given) => {
-    sessionStorage.setItem(tokenKey, given);
-    pendingToken = undefined;
-  });
-  return pendingToken;
-}
+let pendingToken; // the user is asked only once, even if several requests need a token
 
 async function request(path, options = {}) {
   for (;;) {
+    await pendingToken;
     const headers = { ...options.headers };
     const given = sessionStorage.getItem(tokenKey);
     if (given !== null) headers.Authorization = `Bearer ${given}`;
     const response = await fetch(path, { ...options, headers, cache: "no-store", credentials: "omit" });
-    if (response.status !== 401) return response;
-    if (sessionStorage.getItem(tokenKey) === given) {
-      sessionStorage.removeItem(tokenKey);
-      await token(given !== null, response.headers.get("X-Meshgw-Token-File"));
-    } else if (pendingToken) {
-      await pendingToken;
-    }
+    const mayNotRead = response.status === 403 && given !== null && options.method === undefined;
+    if (response.status !== 401 && !mayNotRead) return response;
+    const unknown = given === null ? "" : "The node does not accept this token.";
+    const refusal = mayNotRead ? await read(response).catch((error) => `The node says: ${error.message}`) : unknown;
+    if (pendingToken || sessionStorage.getItem(tokenKey) !== given) continue;
+    sessionStorage.removeItem(tokenKey);
+    pendingToken = askForToken(refusal, response.headers.get("X-Meshgw-Token-File")).then((token) => {
+      sessionStorage.setItem(tokenKey, token);
+      pendingToken = undefined;
+    });
   }
 }
 
@@ -57,41 +49,44 @@ export const post = async (path, body, headers = {}) =>
   read(await request(path, { method: "POST", body: JSON.stringify(body), headers: { "Content-Type": "application/json", ...headers } }));
 
 // follow reads the event stream and reconnects when it breaks. It calls on(topic, data)
-// for each event, and state(className, text) when the connection changes.
-export async function follow(path, on, state) {
+// for each event, and connected() for each connection.
+export async function follow(path, on, connected) {
   for (let pause = 1; ; pause = Math.min(2 * pause, 15)) {
     const stop = new AbortController();
+    let refusal = "";
     try {
       const response = await request(path, { signal: stop.signal });
-      if (!response.ok) throw new Error(`status ${response.status}`);
-      state("on", "live");
+      if (!response.ok) await read(response);
+      connected();
       pause = 0.5;
       await readEvents(response.body, on, stop);
-    } catch {
-      // the connection state is shown below
+    } catch (error) {
+      if (error.status) refusal = error.message;
     }
     stop.abort();
-    state("off", "no connection");
+    markStale(refusal);
     await new Promise((done) => setTimeout(done, 1000 * pause * (0.75 + 0.5 * Math.random())));
-    state("", "connecting");
   }
 }
 
-const silenceTimeout = 40_000; // ms; longer than the interval of the node's heartbeats
+const reconnectAfter = 15_000; // ms of silence
 
 async function readEvents(body, on, stop) {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
-  let timer = setTimeout(() => stop.abort(), silenceTimeout);
+  let timer = setTimeout(() => stop.abort(), reconnectAfter);
+  let hasOldRates = isStale(); // a new connection does not make them current
   try {
     for (;;) {
       const { value, done } = await reader.read();
       if (done) return;
       clearTimeout(timer);
-      timer = setTimeout(() => stop.abort(), silenceTimeout);
+      timer = setTimeout(() => stop.abort(), reconnectAfter);
       const blocks = (rest + value).split("\n\n");
       rest = blocks.pop();
       for (const block of blocks) dispatch(block, on);
+      hasOldRates &&= !blocks.some((block) => block.startsWith("event: traffic\n"));
+      if (!hasOldRates) markCurrent();
     }
   } finally {
     clearTimeout(timer);

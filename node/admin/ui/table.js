@@ -4,10 +4,12 @@ import * as changes from "./changes.js";
 import { showTenants } from "./clients.js";
 import * as grid from "./grid.js";
 import * as hour from "./hour.js";
+import * as limits from "./limits.js";
 import * as listeners from "./listeners.js";
 import { showRoutes } from "./problems.js";
 import * as routes from "./routes.js";
 import * as service from "./service.js";
+import * as storedTenants from "./storedtenants.js";
 import { get } from "./stream.js";
 import * as tenant from "./tenant.js";
 
@@ -28,6 +30,8 @@ export async function follow({ version, digest }) {
     service.showTable(table, history);
     tenant.showTable(table);
     showTenants(table);
+    storedTenants.showTable(table);
+    limits.showTable(table);
     changes.showHistory(history);
     hour.showChanges(history);
   } catch {

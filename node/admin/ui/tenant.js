@@ -1,14 +1,15 @@
-// The card of one tenant: its plan, its quotas, its last rejected requests and its keys.
+// The card of one tenant: its plan, its quotas, its last rejected and failed requests and its keys.
 
 import { identityOf, limitsOf } from "./clients.js";
-import { byID, el, fill, keyed, put } from "./dom.js";
-import { count, dateAndTime, lasting, percent } from "./format.js";
+import { byID, el, fill, put } from "./dom.js";
+import { count, dateAndTime, lasting, millis, percent } from "./format.js";
 import { Panel, rowsIn } from "./panel.js";
-import { missingFrom, requestKey, requestRow } from "./requestrow.js";
+import { latestRequests, missingFrom, requestKey } from "./requestrow.js";
 import { requestsLink } from "./requests.js";
 import { get } from "./stream.js";
 
-const rejectionsShown = 10;
+const requestsShown = 10;
+const clientErrorsShown = 5;
 const searched = 100; // requests for each status filter, because not all of them are rejections
 const clientClosed = 499;
 const unavailable = 503;
@@ -18,7 +19,8 @@ let defined = new Map(); // the tenants of the route table, by name
 export const panel = new Panel("tenant", { load, show });
 
 const updateQuotas = rowsIn("tenant-quotas", ["", "", "n", "", "fold soft"], (q) => q.name, changeQuota);
-const updateRejections = keyed(byID("tenant-rejections"), requestKey, (r) => requestRow(r, [["", limitOf(r)], ["", r.key_name]]), () => {});
+const updateRejections = latestRequests("tenant-rejections", (r) => [["", limitOf(r)], ["", r.key_name]]);
+const updateErrors = latestRequests("tenant-errors", (r) => [["n", millis(r.duration_ms)], ["", r.route]]);
 const updateKeys = rowsIn("tenant-keys", ["", "", ""], (key) => key.name, changeKey);
 
 export function showTable(table) {
@@ -30,8 +32,10 @@ async function load(name) {
   const path = `/v1/tenants/${encodeURIComponent(name)}`;
   // The card is useful without its quotas or its requests, so their errors are shown in their place.
   const part = (address) => get(address).catch((error) => ({ error }));
-  const listWith = (status) => part(`/v1/requests?${new URLSearchParams({ tenant: name, status, mesh: 1, limit: searched })}`);
-  const [tenant, usage, ...lists] = await Promise.all([defined.get(name) ?? get(path), part(`${path}/usage`), listWith("4xx"), listWith(unavailable)]);
+  const list = (conditions) => part(`/v1/requests?${new URLSearchParams({ tenant: name, ...conditions, mesh: 1, limit: searched })}`);
+  // Each kind has its own search, so that many requests of one kind do not hide the others.
+  const kinds = [{ status: "4xx", has_error: true }, { status: unavailable, has_error: true }, { status: "failed" }, { status: "4xx" }];
+  const [tenant, usage, ...lists] = await Promise.all([defined.get(name) ?? get(path), part(`${path}/usage`), ...kinds.map(list)]);
   return { tenant, usage, lists };
 }
 
@@ -39,12 +43,19 @@ function show({ tenant, usage, lists, error } = {}) {
   byID("tenant-body").hidden = !tenant;
   put(byID("tenant-about"), tenant ? (defined.has(tenant.name) ? "defined in the route table" : "stored in the mesh") : "");
   if (!tenant) {
+    updateRejections([]);
+    updateErrors([]);
     const text = error?.status === 404 ? "There is no such tenant." : error?.message;
     panel.say(text ?? "loading…", error ? "warn" : "soft");
     return;
   }
-  const rejections = lastRejections(lists);
-  panel.say(verdictOf(tenant, rejections), "warn");
+  const requests = requestsOf(tenant, lists);
+  const rejections = requests.filter(isRejection).slice(0, requestsShown);
+  const failures = requests.filter((r) => r.failed && !isRejection(r)).slice(0, requestsShown);
+  const clientErrors = requests.filter((r) => !r.failed && !r.error && r.status !== clientClosed).slice(0, clientErrorsShown);
+  panel.say([verdictOf(tenant, rejections[0]), failureOf(failures[0])].join(" ").trim(), "warn");
+  updateErrors([...failures, ...clientErrors]);
+  put(byID("tenant-errors-rest"), failures.length + clientErrors.length === 0 ? "No such request is on record." : "");
   const facts = factsOf(tenant);
   fill(byID("tenant-facts"), JSON.stringify(facts), () => facts.map(([term, value]) => el("div", {}, el("dt", {}, term), el("dd", {}, value))));
   showQuotas(usage);
@@ -54,26 +65,29 @@ function show({ tenant, usage, lists, error } = {}) {
   byID("tenant-keys").closest(".part").hidden = !tenant.keys;
 }
 
-// isRejection leaves out the requests whose client has left, and those that a service itself has answered with 503.
-const isRejection = (r) => (r.status === unavailable ? Boolean(r.error) : r.status !== clientClosed);
+// isRejection reports whether the gateway itself has turned a request down.
+const isRejection = (r) => Boolean(r.error) && (r.status === unavailable || (r.status >= 400 && r.status < clientClosed));
 
-// lastRejections returns the newest rejections of all lists, starting with the newest.
-function lastRejections(lists) {
-  const rejections = lists.flatMap((list) => list.requests ?? []).filter(isRejection);
-  rejections.sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
-  return rejections.slice(0, rejectionsShown);
+// requestsOf returns the requests of all lists, the newest first. It leaves out those of a removed tenant with the same name.
+function requestsOf(tenant, lists) {
+  const all = new Map(lists.flatMap((list) => list.requests ?? []).map((r) => [requestKey(r), r]));
+  const since = tenant.created ? Date.parse(tenant.created) : 0;
+  return [...all.values()].filter((r) => Date.parse(r.time) >= since).sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
 }
+
+const ago = (r) => `${lasting(Date.now() - Date.parse(r.time))} ago`;
+
+const failureOf = (r) => (r ? `A request last failed ${ago(r)}, with ${`${r.status} ${r.error ?? r.grpc_status ?? ""}`.trim()} on route ${r.route}.` : "");
 
 // limitOf returns the name that a request's limit has among the quotas, without the plan or tenant that has its own rate.
 const limitOf = (r) => r.limit?.split("@")[0];
 
 // verdictOf says why the gateway rejects the tenant's requests. It is empty if nothing shows that it does.
-function verdictOf(tenant, rejections) {
+function verdictOf(tenant, last) {
   if (tenant.suspended) return "The tenant is suspended, so its requests are rejected.";
-  const last = rejections.find((r) => r.error);
   if (!last) return "";
   const cause = last.limit ? `The limit ${limitOf(last)}` : "The gateway";
-  return `${cause} last rejected a request ${lasting(Date.now() - Date.parse(last.time))} ago, with ${last.status} ${last.error}.`;
+  return `${cause} last rejected a request ${ago(last)}, with ${last.status} ${last.error}${last.key_expired ? `, because the key ${last.key_name} has expired` : ""}.`;
 }
 
 function factsOf(t) {

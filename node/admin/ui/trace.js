@@ -1,56 +1,50 @@
 // The timeline of one request on all nodes.
 
+import { address, go, view, visit } from "./address.js";
 import { byID, el, put } from "./dom.js";
 import { clock, count, millis } from "./format.js";
-import { search, searching } from "./search.js";
+import { searching, searchText } from "./search.js";
+import { isTenant, searchNow } from "./storedtenants.js";
 import { get } from "./stream.js";
 
-const section = byID("request");
 const body = byID("request-body");
 let latest = 0; // number of the last search: slower results of older ones are ignored
 
-// Enter leads to what the search has found, or else traces the text as a request id.
-byID("search").addEventListener("submit", (event) => {
+// Enter opens the tenant with that name, or leads to what the search has found, or else traces the text as a request id.
+byID("search").addEventListener("submit", async (event) => {
   event.preventDefault();
-  const found = ["nodes", "upstreams", "routes", "limits"].map(byID).find((list) => !list.classList.contains("unmatched"));
-  if (found && searching()) found.scrollIntoView({ block: "start" });
+  const text = searchText();
+  if (!searching()) return;
+  await searchNow();
+  if (text !== searchText()) return;
+  const found = [...document.querySelectorAll("main > section[data-found='true']")].find((list) => list.checkVisibility());
+  if (isTenant(text)) visit({ tenant: text });
+  else if (found) found.scrollIntoView({ block: "start" });
   else traceText();
 });
 byID("search-trace").addEventListener("click", traceText);
 
+// The trace takes the place of the search in the history, because the lists have no request ids.
 function traceText() {
-  const id = byID("search-text").value.trim();
+  const id = searchText();
   if (!id) return;
-  search(""); // the lists have no request ids
-  trace(id);
+  const others = { ...address(), search: undefined, route: undefined, upstream: undefined, section: undefined };
+  go({ ...others, request: id }, { replace: address().search !== undefined, again: ["request"] });
 }
 
-byID("request-close").addEventListener("click", () => {
-  section.hidden = true;
-  history.replaceState(null, "", location.pathname);
-  byID("search-text").focus();
-});
+view("request", load);
 
-// trace shows a request and puts its id into the address of the page.
-export async function trace(id) {
+async function load(id) {
   const mine = ++latest;
-  history.replaceState(null, "", `#request=${encodeURIComponent(id)}`);
+  if (id === undefined) return;
   show(el("p", { class: "soft" }, "searching on all nodes…"));
-  section.hidden = false;
   put(byID("request-title"), `Request ${id}`);
-  byID("request-title").focus();
-  section.scrollIntoView({ block: "nearest" });
   try {
     const found = await get(`/v1/requests/${encodeURIComponent(id)}?mesh=1`);
     if (mine === latest) show(...timeline(found));
   } catch (error) {
     if (mine === latest) show(el("p", { class: "bad" }, error.message));
   }
-}
-
-export function traceNamed() {
-  const named = /^#request=(.+)/.exec(location.hash);
-  if (named) trace(decodeURIComponent(named[1]));
 }
 
 const show = (...nodes) => body.replaceChildren(...nodes);
@@ -69,6 +63,7 @@ function hop(s, whole) {
     s.cache && `cache ${s.cache}`,
     s.upstream && `upstream ${s.upstream}`,
     s.tenant && `tenant ${s.tenant}`,
+    s.key_name && `key ${s.key_name}${s.key_expired ? " (expired)" : ""}`,
     s.priority && `priority ${s.priority}`,
     s.limit && `rejected by limit ${s.limit}`,
     s.trace_id && `trace ${s.trace_id}`,

@@ -3,12 +3,12 @@
 
 import { actionButton } from "./actions.js";
 import { byID, fill, hint, keyed, pill, put, rowOf } from "./dom.js";
-import { isOut, isResting, isStandby, reasonOf, regionOf, toneOf, wordOf } from "./endpointstate.js";
+import { failsRequests, isOut, isResting, isStandby, reasonOf, regionOf, toneOf, wordOf } from "./endpointstate.js";
 import { EndpointTraffic } from "./endpointtraffic.js";
 import { Expander } from "./expand.js";
 import { byName, count, few, millis, percent, rate, several } from "./format.js";
 import { isFailing } from "./harm.js";
-import { onLink, permalink } from "./links.js";
+import { permalink } from "./links.js";
 import { requestsLink } from "./requests.js";
 import { drainEndpoint, undrainEndpoint } from "./rotation.js";
 import { isExactly, matches, onSearch, rowsOf, searching, showRest } from "./search.js";
@@ -26,7 +26,7 @@ const expander = new Expander(draw);
 const update = keyed(byID("upstreams-body"), (item) => item.key, (item) => rowOf(classes, item.endpoint ? "of" : ""), change);
 onSearch(draw);
 phone.addEventListener("change", draw);
-onLink("upstream", (name) => expander.open(`upstream ${name}`));
+expander.followAddress("upstream", (name) => `upstream ${name}`);
 
 export function showStatus(status) {
   upstreams = status.upstreams;
@@ -81,7 +81,7 @@ function changeUpstream(cells, item) {
   const u = item.row;
   expander.head(cells[0], item, u.name, () => [permalink("upstream", u.name), requestsLink({ upstream: u.name }, `upstream ${u.name}`)]);
   put(cells[1], few([...new Set(u.endpoints.map(regionOf))].sort(byName)));
-  pill(cells[2], ...stateOf(u.endpoints));
+  pill(cells[2], ...stateOf(u));
   changeTraffic(cells, traffic.of(u.name));
   put(cells[8], count(u.endpoints.reduce((sum, e) => sum + e.inflight, 0)));
   const notes = [
@@ -111,10 +111,12 @@ function changeTraffic(cells, now, whole) {
 }
 
 // stateOf returns how many of an upstream's endpoints serve, and the class of that.
-function stateOf(endpoints) {
+function stateOf({ name, endpoints }) {
   const used = endpoints.filter((e) => e.weight > 0);
   const out = used.filter(isOut).length;
   if (out > 0) return out === used.length ? [`all ${out} unhealthy`, "bad"] : [`${out} of ${used.length} unhealthy`, "warn"];
+  const failing = used.filter((e) => failsRequests(e, traffic.of(name, e))).length;
+  if (failing > 0) return [`${failing} of ${used.length} failing`, "bad"];
   if (used.length > 0 && used.every(isResting)) return [used[0].state, "warn"];
   const standby = used.filter(isStandby).length;
   return [`${used.length - standby} healthy${standby > 0 ? `, ${standby} standby` : ""}`, used.length < endpoints.length || used.length === 0 ? "warn" : "good"];
@@ -123,7 +125,7 @@ function stateOf(endpoints) {
 function changeEndpoint(cells, { upstream, endpoint: e }) {
   put(cells[0], e.url);
   put(cells[1], regionOf(e));
-  pill(cells[2], wordOf(e), toneOf(e));
+  pill(cells[2], wordOf(e, traffic.of(upstream, e)), toneOf(e, traffic.of(upstream, e)));
   put(cells[3], e.weight);
   changeTraffic(cells, traffic.of(upstream, e), traffic.of(upstream));
   put(cells[8], count(e.inflight));
