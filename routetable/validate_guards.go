@@ -67,7 +67,7 @@ func (v *validator) opensGuard(name warning, field string) bool {
 // anyAudience warns of a jwt method that accepts every token of its issuer. A shared secret belongs to one application.
 func (v *validator) anyAudience(r *Route) {
 	for i := range r.Auth {
-		if j := r.Auth[i].JWT; j != nil && j.JWKS != "" && j.Audience == "" && len(j.Require) == 0 {
+		if j := r.Auth[i].JWT; j != nil && j.Secret == "" && j.Audience == "" && len(j.Require) == 0 {
 			v.warnf(
 				warnAnyAudience,
 				check.Element("auth", i)+".jwt",

@@ -43,6 +43,7 @@ func TestAGuardThatDoesNotHoldIsAnError(t *testing.T) {
 		jwt(", audience: ''"):          "any-audience",
 		jwt(", audience: shop"):        "",
 		jwt(", require: {sub: [ann]}"): "",
+		"- {name: guard, upstream: app, auth: [{jwt: {issuer: 'https://login.example.com', algorithms: [RS256]}}]}": "any-audience",
 	} {
 		file := decodeRoutes(t, routes)
 		problems := file.Validate()
