@@ -90,6 +90,23 @@ func TestNATSExistingStreamKeepsTheOrderOfAKeyAfterARestart(t *testing.T) {
 	checkOrder(t, s.waitFor(all))
 }
 
+func TestNATSGeneratedIDsDifferInAStreamThatIsCreatedAgain(t *testing.T) {
+	t.Parallel()
+	n, s := startNATS(t, server.Options{}), startService(t, nil)
+	js := n.client()
+	for turn := 1; turn <= 2; turn++ {
+		must(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "SHOP", Subjects: []string{"shop"}}))
+		must(js.Publish(t.Context(), "shop", fmt.Append(nil, turn)))
+		p := start(t, "--broker", n.url(), "--deliver", "orders=http://"+s.address, "--read-from", "orders=SHOP")
+		s.waitFor(turn)
+		p.stop()
+		must(0, js.DeleteStream(t.Context(), "SHOP"))
+	}
+	if got := s.taken(); got[0].id == got[len(got)-1].id {
+		t.Errorf("both events have the ID %s", got[0].id)
+	}
+}
+
 func TestNATSEventsOfVersion030ArriveAsBefore(t *testing.T) {
 	t.Parallel()
 	n, s := startNATS(t, server.Options{}), startService(t, nil)

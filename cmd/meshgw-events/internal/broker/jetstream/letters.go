@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -31,7 +30,7 @@ func (j *JetStream) Letters(ctx context.Context, topic string, see func(*event.E
 		if err != nil {
 			return err
 		}
-		letter := read(msg.Header, msg.Data, msg.Time).Received(topic, strconv.FormatUint(msg.Sequence, 10), "")
+		letter := read(msg.Header, msg.Data, msg.Time).Received(topic, messageID(msg.Sequence, msg.Time), "")
 		remove, err := see(letter)
 		if err != nil {
 			return err

@@ -91,6 +91,12 @@ func repeatID(topic string, e *event.Event) string {
 	return hex.EncodeToString(sum[:16])
 }
 
+// messageID returns the id of a message that has none. Services drop repeats by their id, and a stream that is created
+// again uses the same sequence numbers, so the id also has the time at which the message was stored.
+func messageID(sequence uint64, stored time.Time) string {
+	return fmt.Sprintf("%d-%x", sequence, stored.UnixMilli())
+}
+
 // dataTypeHeader has the content type of a binary event. Unlike in HTTP, it is an attribute like the others.
 const dataTypeHeader = "ce-datacontenttype"
 

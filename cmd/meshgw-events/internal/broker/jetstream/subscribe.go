@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -302,6 +301,6 @@ func (r *reader) hold(msg jetstream.Msg) heldMessage {
 	if r.existing {
 		e.Origin = msg.Subject()
 	}
-	e = e.Received(r.subscription.Topic, strconv.FormatUint(about.Sequence.Stream, 10), e.Origin)
+	e = e.Received(r.subscription.Topic, messageID(about.Sequence.Stream, about.Timestamp), e.Origin)
 	return heldMessage{msg: msg, event: e, sequence: about.Sequence.Stream, release: keep(msg)}
 }

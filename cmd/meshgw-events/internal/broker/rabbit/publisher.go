@@ -13,8 +13,13 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 )
 
-// channels is how many events are under way at once. Others wait.
-const channels = 256
+const (
+	// channels is how many events are under way at once. Others wait.
+	channels = 256
+	// channelsEach is how many of them can have the same destination, so that a queue without a quorum leaves channels
+	// for the other queues.
+	channelsEach = 64
+)
 
 // redeclareAfter is how long a deleted queue stays deleted. If it is back before RabbitMQ has cancelled its consumers,
 // RabbitMQ 3.10 keeps those consumers, and assigns messages to them that never arrive.
@@ -22,9 +27,10 @@ const redeclareAfter = time.Second
 
 // publisher sends events over a connection that others look after.
 type publisher struct {
-	slots chan struct{} // one for each event under way
-	idle  chan *channel
-	known sync.Map // for each queue that was declared, the time at which it was found deleted, or the zero time
+	slots  chan struct{} // one for each event under way
+	shares sync.Map      // for each destination, a channel with an element for each event under way
+	idle   chan *channel
+	known  sync.Map // for each queue that was declared, the time at which it was found deleted, or the zero time
 
 	closing sync.WaitGroup // channels; it ends with the connection at the latest
 
@@ -81,12 +87,19 @@ func (p *publisher) connection() (*amqp.Connection, error) {
 }
 
 func (p *publisher) publish(ctx context.Context, to destination, m amqp.Publishing) error {
-	select {
-	case p.slots <- struct{}{}:
-	case <-ctx.Done():
-		return broker.ErrFull
+	value, ok := p.shares.Load(to)
+	if !ok {
+		value, _ = p.shares.LoadOrStore(to, make(chan struct{}, channelsEach))
 	}
-	defer func() { <-p.slots }()
+	share, _ := value.(chan struct{})
+	for _, slots := range [...]chan struct{}{share, p.slots} {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		case <-ctx.Done():
+			return broker.ErrFull
+		}
+	}
 	conn, err := p.connection()
 	if err != nil {
 		return broker.Classify(err)
