@@ -12,21 +12,28 @@ type testBroker interface {
 	url() string
 }
 
+// brokerKinds returns the brokers for the tests that all brokers share.
+func brokerKinds() []string {
+	switch {
+	case *kafkaDir != "":
+		return []string{"kafka"}
+	case *rabbitDir != "":
+		return []string{"nats", "kafka", "rabbit"}
+	}
+	return []string{"nats", "kafka"}
+}
+
 // eachBroker runs a test with every broker that this machine has.
 func eachBroker(t *testing.T, test func(t *testing.T, b testBroker)) {
 	t.Helper()
-	kinds := []string{"nats", "kafka"}
-	if *rabbitDir != "" {
-		kinds = append(kinds, "rabbit")
-	}
-	for _, kind := range kinds {
+	for _, kind := range brokerKinds() {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			switch kind {
 			case "nats":
 				test(t, startNATS(t, server.Options{}))
 			case "kafka":
-				test(t, startKafka(t))
+				test(t, anyKafka(t))
 			case "rabbit":
 				test(t, startRabbit(t))
 			}
@@ -34,7 +41,7 @@ func eachBroker(t *testing.T, test func(t *testing.T, b testBroker)) {
 	}
 }
 
-// kafkaServer speaks Kafka's protocol. It stands in for a real one, which can't be had as a package.
+// kafkaServer is a real Kafka, or kfake, which speaks its protocol.
 type kafkaServer struct{ address string }
 
 func startKafka(t *testing.T, options ...kfake.Opt) *kafkaServer {

@@ -152,8 +152,8 @@ func TestKafkaTopicsThatDropEventsAreRefused(t *testing.T) {
 	t.Parallel()
 	k := startKafka(t)
 	p, allowing := start(t, "--broker", k.url()), start(t, "--broker", k.url(), "--allow-loss")
-	for _, setting := range []string{"retention.bytes=100000", "retention.ms=60000"} {
-		topic, _, _ := strings.Cut(setting, "=")
+	for _, setting := range []string{"retention.bytes=100000", "retention.ms=60000", "retention.bytes=0", "retention.ms=0"} {
+		topic := strings.ReplaceAll(setting, "=", "-")
 		k.create(t, topic, setting)
 		p.post("/publish/"+topic, "", "Event-Key: ann").want(t, 409, "--allow-loss")
 		allowing.post("/publish/"+topic, "", "Event-Key: ann").want(t, 202, "")

@@ -89,19 +89,25 @@ func (l *load) flows(s *service) {
 
 func TestKilledPartsLoseNothing(t *testing.T) {
 	t.Parallel()
-	kinds := []string{"nats", "kafka"}
-	if *rabbitDir != "" {
-		kinds = append(kinds, "rabbit")
-	}
 	clients, pause, rounds := 8, 10*time.Millisecond, 1
 	if full() {
 		clients, pause, rounds = 32, 0, 5
 	}
-	for _, kind := range kinds {
+	for _, kind := range brokerKinds() {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			s := startService(t, nil)
-			broker, url := startBroker(t, kind)
+			var broker interface {
+				kill()
+				start()
+				signal(syscall.Signal)
+			}
+			var url string
+			if *kafkaDir != "" {
+				broker, url = &cluster, useRealKafka(t).url()
+			} else {
+				broker, url = startBroker(t, kind)
+			}
 			var copies [2]*process
 			var urls []string
 			for i := range copies {

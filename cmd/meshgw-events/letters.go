@@ -101,6 +101,11 @@ func (l *letterbox) do(ctx context.Context, action string) error {
 		"retry": func(e *event.Event) (bool, error) { return true, l.publish(ctx, e) },
 		"drop":  func(*event.Event) (bool, error) { return true, nil },
 	}[action]
+	if checker, ok := l.broker.(broker.RemovalChecker); ok && action != "show" {
+		if err := checker.CheckRemoval(ctx, l.topic); err != nil {
+			return err
+		}
+	}
 	err := l.broker.Letters(ctx, l.topic, func(e *event.Event) (bool, error) {
 		id := e.Attribute("id")
 		if slices.Contains(l.ids, shownID(e)) {

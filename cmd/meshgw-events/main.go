@@ -155,9 +155,14 @@ func (s *settings) check() error {
 		return errors.New("--timeout: must be at least 1ms")
 	case s.group != defaultGroup && strings.HasPrefix(s.broker.url, "amqp"):
 		return errors.New("--group: RabbitMQ has no groups: all replicas share the events")
+	case strings.Contains(s.group, ".") && strings.HasPrefix(s.broker.url, "nats"):
+		return errors.New("--group: NATS allows no dots in the names of consumers")
 	}
-	if err := publish.CheckTopic(s.group); err != nil || strings.Contains(s.group, ".") {
-		return fmt.Errorf("--group: %q may only contain letters, digits, underscores and hyphens", s.group)
+	if err := publish.CheckTopic(s.group); err != nil {
+		return fmt.Errorf(
+			"--group: %q may only contain letters, digits, underscores, hyphens, and dots between them",
+			s.group,
+		)
 	}
 	return s.checkTopology()
 }

@@ -73,6 +73,13 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 			d.Topic,
 		)
 		send(counter, "dead_letters_total", "events that became dead letters", float64(d.Stats.Dead.Load()), d.Topic)
+		send(
+			counter,
+			"lost_total",
+			"events that Kafka has deleted before they were delivered",
+			float64(d.Subscription.Lost.Load()),
+			d.Topic,
+		)
 		send(gauge, "paused", "1 while the service is unavailable or has asked for a pause", oneIf(d.Paused()), d.Topic)
 		age := 0.0
 		if oldest := d.Stats.Oldest(); !oldest.IsZero() {

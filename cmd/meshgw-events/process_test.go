@@ -30,7 +30,9 @@ var rabbitDir = flag.String("rabbit", "", "`DIRECTORY` of a RabbitMQ: /usr, or t
 func TestMain(m *testing.M) {
 	role := os.Getenv("MESHGW_EVENTS_TEST")
 	if role == "" {
-		os.Exit(m.Run())
+		code := m.Run()
+		cluster.stop()
+		os.Exit(code)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()

@@ -91,3 +91,17 @@ tests:
             exp_annotations:
               summary: "Topic orders has 3 dead letters."
               next: "meshgw-events letters show orders says why; then retry or drop them"
+
+  - interval: 1m
+    input_series:
+      - {series: 'meshgw_events_lost_total{topic="orders"}', values: '399x90'}
+      - {series: 'meshgw_events_lost_total{topic="clicks"}', values: '0x90'}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: MeshgwEventsLost
+        exp_alerts:
+          - exp_labels: {severity: critical, topic: orders}
+            exp_annotations:
+              summary: "Kafka has deleted events of topic orders before they were delivered."
+              next: "the log of meshgw-events has their offsets; raise the topic's retention"
+      - {eval_time: 70m, alertname: MeshgwEventsLost}

@@ -59,3 +59,11 @@ groups:
         annotations:
           summary: "Topic {{ $labels.topic }} has {{ $value }} dead letters."
           next: "meshgw-events letters show {{ $labels.topic }} says why; then retry or drop them"
+
+      # A replica often finds the loss as it starts, before its first scrape, so the alert does not wait for an increase.
+      - alert: MeshgwEventsLost
+        expr: sum by (topic) (meshgw_events_lost_total unless meshgw_events_lost_total == meshgw_events_lost_total offset 1h) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Kafka has deleted events of topic {{ $labels.topic }} before they were delivered."
+          next: "the log of meshgw-events has their offsets; raise the topic's retention"

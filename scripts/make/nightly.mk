@@ -91,7 +91,7 @@ test-collector: build-gateway ## traces with the OTLP receiver of the OpenTeleme
 	go -C scripts/integration/collector test -count=1 ./...
 
 .PHONY: test-events
-test-events: ## meshgw-events at full size, with RabbitMQ and JavaScript clients too, as root (minutes; micromamba)
+test-events: ## meshgw-events at full size, with RabbitMQ, Kafka and JavaScript clients too, as root (minutes; micromamba)
 	MESHGW_FULL=1 scripts/integration/test-events -test.shuffle=on
 
 .PHONY: test-machines

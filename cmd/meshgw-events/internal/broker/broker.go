@@ -45,7 +45,8 @@ func DeadTopic(topic string) string { return topic + DeadSuffix }
 // DeadSuffix ends the names of topics for dead letters.
 const DeadSuffix = "-dead"
 
-// LettersGroup is the group that reads dead letters.
+// LettersGroup is the group with which Backlog counts dead letters. With Kafka, releases up to 0.9.0 have marked removed
+// letters by committing this group's offsets.
 const LettersGroup = "meshgw-events-letters"
 
 // Letterbox gives access to dead letters.
@@ -54,6 +55,13 @@ type Letterbox interface {
 	Letters(ctx context.Context, topic string, see func(*event.Event) (remove bool, err error)) error
 	// Backlog returns about how many events of topic the group has not acknowledged.
 	Backlog(ctx context.Context, topic, group string) (int64, error)
+}
+
+// RemovalChecker is a Letterbox that removes letters only after it has shown all of them.
+type RemovalChecker interface {
+	// CheckRemoval returns an error if the broker won't let Letters remove dead letters of topic. Without this check, a
+	// retried letter would be published and stay a dead letter, too.
+	CheckRemoval(ctx context.Context, topic string) error
 }
 
 // Broker is all of it.

@@ -29,6 +29,9 @@ type Subscription struct {
 	Deliver func(context.Context, *event.Event) error
 	Wait    time.Duration // the longest time that Deliver may take after its context has ended
 
+	// Lost counts the events that the broker has deleted before they were delivered. Only Kafka reveals that number.
+	Lost atomic.Uint64
+
 	running, started atomic.Bool
 }
 

@@ -26,7 +26,10 @@ type Event struct {
 	// The remaining fields are set only for events that come from a broker.
 
 	Published time.Time
-	Plain     bool // the message had no attributes, so Received has generated them
+	// Tombstone and Compression keep what a Kafka record has besides its content, so that its dead letter has it, too.
+	Tombstone   bool  // the value was null, which deletes the key from a compacted topic
+	Compression uint8 // Kafka's number for the codec; zero means none
+	Plain       bool  // the message had no attributes, so Received has generated them
 	// Origin is the existing queue, subject or Kafka topic from which the event was read, and to which its dead letter
 	// returns when it is retried. It is empty for events from the topic's own queues or subjects.
 	Origin string
@@ -40,6 +43,7 @@ const (
 	TraceHeader    = "traceparent"
 	ReasonHeader   = "dead-reason"
 	OriginHeader   = "dead-origin"
+	SinceHeader    = "dead-since"
 	EncodingHeader = "content-encoding"
 )
 

@@ -70,7 +70,7 @@ func CheckPassHeader(name string) error {
 	case "host", "content-length", "transfer-encoding", "connection",
 		"keep-alive", "te", "trailer", "upgrade", "expect":
 		return fmt.Errorf("%s belongs to a single HTTP request", name)
-	case ReasonHeader, OriginHeader, "event-attempt":
+	case ReasonHeader, OriginHeader, SinceHeader, "event-attempt":
 		return fmt.Errorf("%s is set by meshgw-events", name)
 	}
 	var e Event

@@ -3,7 +3,6 @@ package kafka
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -14,27 +13,29 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw-events/internal/broker"
 )
 
-// askWait bounds a question about a topic.
-const askWait = 2 * time.Second
-
 // check returns ErrNoTopic if a Kafka topic is missing, and an ErrUnsafe if its settings delete undelivered events. If
 // the settings can't be read, it logs that and returns nil: many users may write to a topic, but not describe it.
 func (k *Kafka) check(ctx context.Context, topic string) error {
-	ctx, cancel := context.WithTimeout(ctx, askWait)
-	defer cancel()
-	all, err := kadm.NewClient(k.client).DescribeTopicConfigs(ctx, topic)
+	all, err := ask(ctx, k, func(ctx context.Context) (kadm.ResourceConfigs, error) {
+		return kadm.NewClient(k.client).DescribeTopicConfigs(ctx, topic)
+	})
 	var config kadm.ResourceConfig
 	if err == nil {
 		config, err = all.On(topic, func(c *kadm.ResourceConfig) error { return c.Err })
 	}
 	switch {
 	case err == nil:
+		for _, c := range config.Configs {
+			if n, err := strconv.Atoi(c.MaybeValue()); err == nil && c.Key == "min.insync.replicas" {
+				k.outboxes.of(topic).setMinInSync(n)
+			}
+		}
 		return k.settings.Weigh("topic "+topic, risks(config.Configs))
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		return broker.ErrNoTopic
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		// Kafka gives this answer for any name, so ask whether the topic exists before its name is remembered.
-		if _, err := k.topicID(ctx, topic); err != nil {
+		if _, err := k.describe(ctx, topic); err != nil {
 			return explain(err)
 		}
 		k.settings.WarnOnce(
@@ -53,7 +54,8 @@ func risks(configs []kadm.Config) []broker.Risk {
 	var found []broker.Risk
 	for _, c := range configs {
 		value := c.MaybeValue()
-		n, _ := strconv.ParseInt(value, 10, 64)
+		n, err := strconv.ParseInt(value, 10, 64)
+		limited := err == nil && n >= 0 // -1 means unlimited, and 0 deletes at once
 		setting := c.Key + "=" + value
 		switch {
 		case c.Key == "cleanup.policy" && strings.Contains(value, "compact"):
@@ -61,30 +63,16 @@ func risks(configs []kadm.Config) []broker.Risk {
 			found = append(found, broker.Risk{
 				Setting: setting + " deletes an event when a later event has the same key",
 			})
-		case c.Key == "retention.bytes" && n > 0:
+		case c.Key == "retention.bytes" && limited:
 			found = append(found, broker.Risk{
 				Setting: setting + " deletes the oldest events of a large backlog",
 				Severe:  n < broker.EnoughBytes,
 			})
-		case c.Key == "retention.ms" && n > 0 && n < usualRetention.Milliseconds():
+		case c.Key == "retention.ms" && limited && n < usualRetention.Milliseconds():
 			found = append(found, broker.AgeRisk(c.Key, time.Duration(n)*time.Millisecond))
 		case c.Key == "unclean.leader.election.enable" && value == "true":
 			found = append(found, broker.Risk{Setting: setting + " lets a replica that lacks events become the leader"})
 		}
 	}
 	return found
-}
-
-// topicID returns the ID of a Kafka topic, which changes when the topic is created again.
-func (k *Kafka) topicID(ctx context.Context, topic string) (kadm.TopicID, error) {
-	ctx, cancel := context.WithTimeout(ctx, askWait)
-	defer cancel()
-	all, err := kadm.NewClient(k.client).ListTopics(ctx, topic)
-	if err == nil {
-		err = all[topic].Err
-	}
-	if err != nil {
-		return kadm.TopicID{}, fmt.Errorf("topic %s: %w", topic, err)
-	}
-	return all[topic].ID, nil
 }

@@ -5,7 +5,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,65 +22,66 @@ import (
 // Kafka is a broker.
 type Kafka struct {
 	settings *broker.Settings
-	client   *kgo.Client // the client for publishing
+	log      *retryLog
+	options  []kgo.Opt   // what all clients have in common
+	client   *kgo.Client // for questions about topics, and for fetching backlogs
 	checks   broker.Checks
+	seeds    atomic.Pointer[[]string] // for new clients
 
-	// Kafka rejects whole batches. The events of a rejected batch are sent again one by one, with a client of their own,
-	// so that only the event that caused the rejection fails.
-	single     *kgo.Client
-	singleBusy chan struct{}
+	codec    kgo.CompressionCodecType
+	outboxes outboxes
+
+	readAhead    readAhead
+	decompressor kgo.Decompressor
+	decoding     chan struct{} // bounds how many fetched batches are in memory after decompression
+
+	mu        sync.Mutex
+	producers map[producerKind]*kgo.Client
 }
-
-const (
-	// deliveryTimeout is how long the client tries to write an event.
-	deliveryTimeout = 5 * time.Second
-	// largestRecord is less than the 100 MiB at which brokers close the connection, and more than --max-size allows.
-	largestRecord = 96 << 20
-)
 
 // Open connects when the first event comes. compression is none, gzip, snappy, lz4 or zstd.
 func Open(s *broker.Settings, compression string) (*Kafka, error) {
-	codec, ok := map[string]kgo.CompressionCodec{
-		"none":   kgo.NoCompression(),
-		"gzip":   kgo.GzipCompression(),
-		"snappy": kgo.SnappyCompression(),
-		"lz4":    kgo.Lz4Compression(),
-		"zstd":   kgo.ZstdCompression(),
-	}[compression]
-	if !ok {
+	codec := slices.IndexFunc(codecs[:], func(c codec) bool { return c.name == compression })
+	if codec < 0 {
 		return nil, fmt.Errorf("--kafka-compression: %q is not none, gzip, snappy, lz4 or zstd", compression)
 	}
-	options, err := connection(s)
-	if err != nil {
+	k := &Kafka{
+		settings:     s,
+		log:          &retryLog{log: s.Log, logged: map[string]time.Time{}},
+		codec:        kgo.CompressionCodecType(codec),
+		outboxes:     outboxes{topics: map[string]*outbox{}},
+		decompressor: kgo.DefaultDecompressor(),
+		decoding:     make(chan struct{}, 2),
+		producers:    map[producerKind]*kgo.Client{},
+	}
+	k.seeds.Store(&s.Addresses)
+	var err error
+	if k.options, err = connection(s); err != nil {
 		return nil, err
 	}
-	// That all in-sync replicas have an event, and have it once, is the client's default.
-	options = append(options,
-		kgo.ProducerLinger(0),                      // a request waits for it: 10 ms by default
-		kgo.RecordDeliveryTimeout(deliveryTimeout), // by default the client never gives up
-		kgo.ProducerBatchCompression(codec),        // the default is Snappy, which KafkaJS can't read
-		kgo.MaxBufferedRecords(8192),
-		kgo.UnknownTopicRetries(1),
-	)
-	k := &Kafka{settings: s, singleBusy: make(chan struct{}, 1)}
-	if k.client, err = kgo.NewClient(options...); err != nil {
-		return nil, err
-	}
-	if k.single, err = kgo.NewClient(append(options, kgo.ProducerBatchMaxBytes(largestRecord))...); err != nil {
-		k.client.Close()
+	if k.client, err = k.newClient(); err != nil {
 		return nil, err
 	}
 	return k, nil
+}
+
+// newClient returns a client with the common options and the given ones.
+func (k *Kafka) newClient(options ...kgo.Opt) (*kgo.Client, error) {
+	common := []kgo.Opt{kgo.SeedBrokers(*k.seeds.Load()...), kgo.WithLogger(k.log)}
+	return kgo.NewClient(slices.Concat(k.options, common, options)...)
 }
 
 // connection returns what all clients have in common.
 func connection(s *broker.Settings) ([]kgo.Opt, error) {
 	options := []kgo.Opt{
 		kgo.ClientID("meshgw-events"),
-		kgo.SeedBrokers(s.Addresses...),
-		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }),
+		kgo.RetryBackoffFn(func(int) time.Duration { return retryAfter }),
 		kgo.MetadataMinAge(500 * time.Millisecond), // finding a new leader takes this long; the default is 5 s
+		// Until they see added partitions, replicas hash a key differently. The default is 5 minutes.
+		kgo.MetadataMaxAge(2 * time.Second),
 		kgo.DialTimeout(3 * time.Second),
+		kgo.RequestTimeoutOverhead(5 * time.Second), // how long a hanging broker is waited for; the default is 10 s
+		kgo.DisableClientMetrics(),                  // closing a client would wait for their last push
 	}
 	if s.TLS != nil {
 		options = append(options, kgo.DialTLSConfig(s.TLS))
@@ -118,11 +122,12 @@ func mechanism(s *broker.Settings) (sasl.Mechanism, error) {
 // Close ends the connections.
 func (k *Kafka) Close() {
 	k.client.Close()
-	k.single.Close()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, client := range k.producers {
+		client.Close()
+	}
 }
-
-// Ping returns nil if any broker answers.
-func (k *Kafka) Ping(ctx context.Context) error { return k.client.Ping(ctx) }
 
 // source returns the Kafka topic from which the events of topic are read.
 func (k *Kafka) source(topic string) string {
