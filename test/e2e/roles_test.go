@@ -60,7 +60,7 @@ routes:
 	for _, c := range []struct{ kind, target, body, refusesSource string }{
 		{"upstream", table, `upstreams: [{name: new, endpoints: ["set+http://new"]}]`, ""},
 		{"upstream", table, `upstreams: [{name: ops, endpoints: ["set+http://new"]}]`, ofOthers},
-		{"route", table, `routes: [{name: new, hosts: [any.test], upstream: ops, limits: [ops], tenants: [ops]}]`, ""},
+		{"route", table, `routes: [{name: new, hosts: [any.test], match: [{path: /new}], upstream: ops, limits: [ops], tenants: [ops]}]`, ""},
 		{"route", table, `routes: [{name: ops, respond: {status: 200}}]`, ofOthers},
 		{"route", table, `routes: [{name: new, rate_limits: true, allow: {cidrs: [0.0.0.0/0]}}]`, "rate limit service"},
 		{"route", table, `routes: [{name: new, upstream: ops, plans: pro, auth: {introspect: {issuer: "http://127.0.0.1:1", client_id: c, client_secret: s, anyone: true, tenant_claim: org}}}]`, "any stored tenant"},
