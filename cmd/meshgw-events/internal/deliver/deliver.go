@@ -252,6 +252,8 @@ func (d *Deliverer) bury(ctx context.Context, e *event.Event, reason string) err
 			d.Log.Error(
 				"store a dead letter; tried again until it works",
 				"topic", broker.DeadTopic(d.Topic),
+				"id", e.Attribute("id"),
+				"bytes", len(e.Data),
 				"error", err,
 			)
 		}
