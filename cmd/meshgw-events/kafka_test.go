@@ -74,6 +74,10 @@ func TestKafkaAbortedTransactionsOfAnExistingTopicAreNotDelivered(t *testing.T) 
 	if got := s.taken(); len(got) != 1 || got[0].body != "committed" {
 		t.Errorf("got %+v", got)
 	}
+	// Without the epoch, a broker that has lost the end of its log can't say so, and new events are skipped.
+	if at, _ := must(k.admin(t).FetchOffsets(t.Context(), "meshgw-events")).Lookup("shop.v1", 0); at.LeaderEpoch < 0 {
+		t.Errorf("the offset %d after a transaction has no leader epoch", at.At)
+	}
 }
 
 func TestKafkaStuckEventBoundsRepeats(t *testing.T) {

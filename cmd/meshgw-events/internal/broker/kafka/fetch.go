@@ -143,6 +143,9 @@ func (m *member) fetch(ctx context.Context, l lane, parts []*fetched) error {
 	answers := make(map[int32]*kmsg.FetchResponseTopicPartition, len(parts))
 	if err == nil {
 		err = kerr.ErrorForCode(response.ErrorCode)
+		if err == nil && response.ThrottleMillis > 0 && len(response.Topics) == 0 {
+			err = errors.New("the broker throttles this client, because it has exceeded a quota")
+		}
 		for _, t := range response.Topics {
 			for i := range t.Partitions {
 				answers[t.Partitions[i].Partition] = &t.Partitions[i]
@@ -282,12 +285,21 @@ func (m *member) decode(f *fetched, answer *kmsg.FetchResponseTopicPartition) in
 		Partition:      f.request.Partition,
 		Offset:         f.request.FetchOffset,
 		IsolationLevel: kgo.ReadCommitted(),
+		// The position after a transaction needs its marker's leader epoch, or a truncated log goes unnoticed.
+		KeepControlRecords: true,
 	}, answer, decompressor, nil)
 	if !decompressor.refused {
 		f.err = read.Err
 	}
 	next := f.request.FetchOffset
+	step := stepTo(end)
 	for _, r := range read.Records {
+		if r.Attrs.IsControl() {
+			if r.Offset+1 == end {
+				step.next.Epoch = r.LeaderEpoch
+			}
+			continue
+		}
 		if room <= 0 {
 			return next
 		}
@@ -303,7 +315,7 @@ func (m *member) decode(f *fetched, answer *kmsg.FetchResponseTopicPartition) in
 		f.entries = append(f.entries, &entry{e, size, kgo.EpochOffset{Epoch: r.LeaderEpoch, Offset: next}})
 	}
 	if end > next { // the markers of transactions, and aborted or compacted records
-		f.entries = append(f.entries, stepTo(end))
+		f.entries = append(f.entries, step)
 	}
 	return end
 }
