@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/state/confirm"
 )
 
@@ -63,6 +64,10 @@ func (s *silenceLimit) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // requestedWait returns how long r asks the node to wait for other nodes.
 func requestedWait(r *http.Request) time.Duration {
+	if strings.HasSuffix(r.URL.Path, "/enrollment/revoke") {
+		// The node replaces the keys of all nodes step by step, and then waits until gossip finds the revoked node failed.
+		return admincalls.MaxWait
+	}
 	query := r.URL.Query()
 	asked := api.PurgeRequest{Wait: query.Get("wait"), Timeout: query.Get("timeout")}
 	if strings.HasSuffix(r.URL.Path, "/cache/purge") { // the only call that has these options in its body

@@ -49,6 +49,10 @@ func TestACallEndsWhenTheNodeFallsSilent(t *testing.T) {
 		_, err := c.PurgeCache(context.Background(), api.PurgeRequest{Wait: "all", Timeout: "2m"})
 		return err
 	}
+	revoke := func(c *api.Client) error {
+		_, err := c.RevokeNode(context.Background(), api.RevokeRequest{Node: "b"})
+		return err
+	}
 	for name, test := range map[string]struct {
 		call  func(*api.Client) error
 		parts []string
@@ -62,6 +66,7 @@ func TestACallEndsWhenTheNodeFallsSilent(t *testing.T) {
 		},
 		"a wait":             {wait, nil, time.Minute, "no response within 1m0s"},
 		"a purge that waits": {purge, nil, 150 * time.Second, "may still carry out"},
+		"a revocation":       {revoke, nil, 630 * time.Second, "may still carry out"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
