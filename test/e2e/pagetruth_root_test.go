@@ -180,7 +180,8 @@ func tryTokens(p *tab, tenantsToken string) {
 	p.shows("#connection", "live")
 }
 
-// freeze measures with a timer in the page. Timers fire in order, however slow the machine is.
+// freeze measures with a timer in the page, which starts after the page has handled the last data and set its own timer.
+// The two timers thus fire in order, however slow the machine is.
 func freeze(p *tab, node *process) {
 	p.t.Helper()
 	p.shows("#service-failures", "500")
@@ -190,7 +191,10 @@ func freeze(p *tab, node *process) {
 			clearTimeout(window.silence);
 			window.lastData = Date.now();
 			window.noticeThen = undefined;
-			window.silence = setTimeout(() => (window.noticeThen = document.querySelector("#stale:not([hidden])")?.innerText ?? ""), 5000);
+			window.silence = setTimeout(() => {
+				window.handled = Date.now();
+				window.silence = setTimeout(() => (window.noticeThen = document.querySelector("#stale:not([hidden])")?.innerText ?? ""), 5000);
+			});
 			return chunk;
 		};
 		scrollTo(0, 600)`)
@@ -199,8 +203,8 @@ func freeze(p *tab, node *process) {
 		p.t.Fatal(err)
 	}
 	defer node.Thaw() //nolint:errcheck // for a test that fails early
-	p.holds("window.noticeThen !== undefined")
-	p.holds(`[0, 1000, 2000].some((late) => noticeThen.includes(new Date(lastData + late).toLocaleTimeString([], { hour12: false })))`)
+	p.holds(`Array.from({ length: (window.handled - lastData) / 1000 + 2 }, (_, i) => new Date(Math.min(lastData + 1000 * i, handled)))
+		.some((time) => window.noticeThen?.includes(time.toLocaleTimeString([], { hour12: false })))`)
 	p.holds(`(({ top, bottom }) => top >= 0 && top < bottom && bottom <= innerHeight + 1)(document.querySelector("#stale").getBoundingClientRect())`)
 	p.lacks("header", "serving", "live")
 	p.picture("frozen")
