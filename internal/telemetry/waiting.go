@@ -74,6 +74,9 @@ func (w *waiting) longerThan(d time.Duration, current uint32, elapsed time.Durat
 
 // Hanging returns how many requests of each route have waited HangsAfter longer than is usual for that route. A request
 // is counted up to SlotLength late. Routes without such requests are left out.
+//
+// So is a route that has lately served at least as many requests after such a wait. Long polls among quick requests
+// would otherwise hang for ever, because they are too few to change the usual time.
 func (t *Traffic) Hanging(now time.Time) map[string]uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -84,7 +87,8 @@ func (t *Traffic) Hanging(now time.Time) map[string]uint64 {
 		if w == nil {
 			continue
 		}
-		if n := w.longerThan(t.trends.UsualWait(route)+HangsAfter, t.waitSlot.Load(), elapsed); n > 0 {
+		tooLong := t.trends.UsualWait(route) + HangsAfter
+		if n := w.longerThan(tooLong, t.waitSlot.Load(), elapsed); n > t.trends.ServedAfter(route, tooLong) {
 			all[route] = n
 		}
 	}

@@ -38,6 +38,45 @@ func TestARequestHangsFiveSecondsAfterTheUsualTimeOfItsRoute(t *testing.T) {
 	}
 }
 
+func TestLongPollsAmongQuickRequestsDoNotHang(t *testing.T) {
+	const polls, pollTime = 8, 20 * time.Second
+	traffic := telemetry.NewTraffic()
+	series := traffic.Series("r")
+	now := time.Unix(1000, 0)
+	pass := func(d time.Duration, check func()) {
+		for range d / telemetry.SlotLength {
+			for range 200 {
+				series.AddRequest(telemetry.Request{Status: 200})
+			}
+			now = now.Add(telemetry.SlotLength)
+			traffic.Advance(now)
+			check()
+		}
+	}
+	for round := range 10 {
+		var waits [polls]telemetry.Wait
+		for i := range waits {
+			waits[i] = series.BeginWait()
+		}
+		pass(pollTime, func() {
+			if n := traffic.Hanging(now)["r"]; n > 0 && round > 0 {
+				t.Fatalf("%d polls hang in round %d", n, round)
+			}
+		})
+		for _, wait := range waits {
+			wait.End()
+			series.AddRequest(telemetry.Request{Status: 200, Took: pollTime, Waited: pollTime})
+		}
+	}
+	for range 200 {
+		series.BeginWait()
+	}
+	pass(8*time.Second, func() {})
+	if n := traffic.Hanging(now)["r"]; n != 200 {
+		t.Errorf("%d requests hang beside the polls, want 200", n)
+	}
+}
+
 func TestCountingAWaitDoesNotAllocate(t *testing.T) {
 	series := telemetry.NewTraffic().Series("r")
 	if n := testing.AllocsPerRun(100, func() { series.BeginWait().End() }); n != 0 {

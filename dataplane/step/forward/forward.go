@@ -112,7 +112,8 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 		now = time.Now()
 	}
 	// A forwarded request is counted by the gateway that has received it from the client.
-	if series := x.Route.Traffic; series != nil && x.Forwarded == nil && x.ExpectsPromptResponse() {
+	if series := x.Route.Traffic; series != nil && x.Forwarded == nil && x.ExpectsPromptResponse() &&
+		!mayBeLongPoll(x) {
 		defer series.BeginWait().End()
 	}
 	return fw.attemptAll(x, fw.admit(x, e, now), now)

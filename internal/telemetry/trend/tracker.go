@@ -44,6 +44,8 @@ type timeline struct {
 	outages  outages
 	lastSlow int           // the latest slot with a slow request
 	slowWait time.Duration // the longest that the latest slow requests can have waited
+
+	longWaits []longWaits // of the last minute, oldest first
 }
 
 type step struct {
@@ -70,6 +72,7 @@ func (t *Tracker) Add(route string, s Slot) {
 		t.routes[route] = &timeline{first: t.slot}
 	}
 	t.routes[route].add(t.slot, &s)
+	t.routes[route].addLongWaits(t.slot, &s)
 	t.routes[route].outages.add(t.slotStart(), &s)
 }
 

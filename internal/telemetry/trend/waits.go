@@ -2,6 +2,7 @@ package trend
 
 import (
 	"math/bits"
+	"slices"
 	"time"
 )
 
@@ -72,6 +73,37 @@ func (t *Tracker) UsualWait(route string) time.Duration {
 		class++
 	}
 	return startOf(class + 1)
+}
+
+// firstLongClass is the class of the waits from four to eight seconds.
+const firstLongClass = 5
+
+// longWaits counts the requests of a slot that got their response after a long wait.
+type longWaits struct {
+	slot    int
+	classes [WaitClasses - firstLongClass]uint32
+}
+
+func (l *timeline) addLongWaits(slot int, s *Slot) {
+	l.longWaits = slices.DeleteFunc(l.longWaits, func(w longWaits) bool { return slot-w.slot > minute })
+	if long := s.Waits[firstLongClass:]; sumOf(long) > 0 {
+		l.longWaits = append(l.longWaits, longWaits{slot, [WaitClasses - firstLongClass]uint32(long)})
+	}
+}
+
+// ServedAfter returns how many requests of a route were served in the last minute after they may have waited for d.
+// Waits below four seconds are never counted.
+func (t *Tracker) ServedAfter(route string, d time.Duration) (n uint64) {
+	line := t.routes[route]
+	if line == nil {
+		return 0
+	}
+	for _, w := range line.longWaits {
+		if t.slot-w.slot <= minute {
+			n += uint64(sumOf(w.classes[max(0, ClassOf(d)-firstLongClass):]))
+		}
+	}
+	return n
 }
 
 // slowWaits returns the counts of the slow classes among counts.
