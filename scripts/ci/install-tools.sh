@@ -7,7 +7,7 @@ missing=
 [ $# -gt 0 ] || set -- ip:iproute2 nft:nftables slowhttptest:slowhttptest chromium:chromium curl:curl python3:python3 node:nodejs promtool:prometheus \
 	unbound:unbound named:bind9 nsd:nsd dnsperf:dnsperf \
 	nginx:nginx-light pg_createcluster:postgresql npm:npm gunicorn:gunicorn goaccess:goaccess fail2ban-regex:fail2ban \
-	gtlsclient:ngtcp2-client haproxy:haproxy
+	gtlsclient:ngtcp2-client haproxy:haproxy mkfs.ext4:e2fsprogs
 for pair; do
 	command -v "${pair%%:*}" >/dev/null || missing="$missing ${pair##*:}"
 done

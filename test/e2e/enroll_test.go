@@ -338,16 +338,7 @@ func TestAnInterruptedJoinContinuesWithANewerToken(t *testing.T) {
 	t.Parallel()
 	w := newEnrolledWorld(t)
 	a := w.enroll("a", []string{"init"})
-	obstacle := filepath.Join(w.dir, "b", "mesh-ca.pem") // this file is written after the keyring
-	if err := os.MkdirAll(filepath.Join(obstacle, "file"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if out, err := w.setUp("b", a.invite()...); err == nil || !strings.Contains(out, "mesh-ca.pem") {
-		t.Fatalf("the first join: %v\n%s", err, out)
-	}
-	if err := os.RemoveAll(obstacle); err != nil {
-		t.Fatal(err)
-	}
+	w.interruptJoin("b", a)
 	b := w.enroll("b", a.invite())
 
 	unreachable := append(a.invite("--address", "127.0.0.1:1"), "--wait", "0s")
@@ -357,6 +348,29 @@ func TestAnInterruptedJoinContinuesWithANewerToken(t *testing.T) {
 	}
 	if out, err := w.setUp("b", unreachable...); err != nil || !strings.Contains(out, "already joined") {
 		t.Errorf("a plain join after a failed join --force: %v\n%s", err, out)
+	}
+}
+
+// interruptJoin leaves a machine as if its join had been killed after writing the keyring. The mesh has then reserved
+// the name for the machine's keys.
+func (w *world) interruptJoin(name string, inviter *process) {
+	w.t.Helper()
+	// A join that reaches no node keeps its keys for the next attempt, and a join that succeeds forgets them.
+	if out, err := w.setUp(name, append(inviter.invite("--address", "127.0.0.1:1"), "--wait", "0s")...); err == nil {
+		w.t.Fatalf("the join reached no node, and printed\n%s", out)
+	}
+	progress, err := os.ReadFile(filepath.Join(w.dir, name, "join.json"))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	if out, err := w.setUp(name, inviter.invite()...); err != nil {
+		w.t.Fatalf("%v\n%s", err, out)
+	}
+	w.save(name+"/join.json", bytes.Replace(progress, []byte("{"), []byte(`{"installing":true,`), 1))
+	for _, later := range []string{"/mesh-ca.pem", "/mesh-cert.pem", "/mesh-key.pem", "/mesh-hpke-key.pem", ".yaml"} {
+		if err := os.Remove(filepath.Join(w.dir, name+later)); err != nil {
+			w.t.Fatal(err)
+		}
 	}
 }
 
