@@ -179,16 +179,68 @@ func (a *guardAudit) checkDetours() {
 	isAffected := func(host string) bool {
 		return hasWildcard || host[0] == '*' || changedHosts[host] || changedHosts[twinHost(host)]
 	}
+	overlaps := &match.Overlaps[CompiledRoute]{}
+	for _, r := range a.table.rules {
+		if !r.TCP && r.servesContent() {
+			overlaps.Routes = append(overlaps.Routes, &r.conditions)
+		}
+	}
 	for _, r := range a.table.rules {
 		if r.TCP || !r.guardsItsPaths() || !slices.ContainsFunc(r.conditions.Hosts, isAffected) {
 			continue
 		}
 		for i := range r.conditions.Matches {
-			a.checkSlash(&r.conditions.Matches[i])
-			a.checkOtherHosts(&r.conditions.Matches[i])
-			a.checkOtherListeners(&r.conditions.Matches[i])
+			m := &r.conditions.Matches[i]
+			a.checkSlash(m)
+			requests := a.examplesOf(m, overlaps)
+			a.checkOtherHosts(m, requests)
+			a.checkOtherListeners(m, requests)
 		}
 	}
+}
+
+// examplesOf returns the requests of a protected match that are tried on other hosts and listeners. Their paths are the
+// shortest path of the match, and a path that it shares with each open route that serves more hosts or listeners.
+func (a *guardAudit) examplesOf(
+	protected *match.Match[CompiledRoute],
+	overlaps *match.Overlaps[CompiledRoute],
+) []match.Request {
+	own := protected.Of
+	if len(own.Spec.Listeners) == 0 && slices.Contains(own.conditions.Hosts, "*") {
+		return nil
+	}
+	all := requestsFor(protected, a.Example(protected))
+	isWanted := func(open *CompiledRoute) bool {
+		_, isOwnChanged := a.changed[own]
+		_, isOpenChanged := a.changed[open]
+		return (isOwnChanged || isOpenChanged) && lacksGuard(open, own) && open.servesMoreThan(own) &&
+			(own.Spec.refusesAll() || open.servesSameAs(own))
+	}
+	for _, host := range firstFew(own.conditions.Hosts) {
+		tried := 0
+		for path := range overlaps.Paths(protected, host, isWanted) {
+			for _, r := range requestsFor(protected, path) {
+				if string(r.Host) == host && a.winnerOf(r) == protected {
+					all = append(all, r)
+				}
+			}
+			if tried++; tried == maxTried {
+				break
+			}
+		}
+	}
+	return all
+}
+
+// servesMoreThan reports whether r serves a host or a listener that other does not list.
+func (r *CompiledRoute) servesMoreThan(other *CompiledRoute) bool {
+	isOtherHost := func(host string) bool { return !slices.Contains(other.conditions.Hosts, host) }
+	if slices.ContainsFunc(firstFew(r.conditions.Hosts), isOtherHost) {
+		return true
+	}
+	listed := other.Spec.Listeners
+	isOtherListener := func(name string) bool { return !slices.Contains(listed, name) }
+	return len(listed) > 0 && (len(r.Spec.Listeners) == 0 || slices.ContainsFunc(r.Spec.Listeners, isOtherListener))
 }
 
 // checkSlash warns if a protected match has an exact path, and a route without its guards forwards that path with a
@@ -242,13 +294,13 @@ func (a *guardAudit) checkSlash(protected *match.Match[CompiledRoute]) {
 
 // checkOtherHosts warns if a route without the guards of a protected match serves the same content for a host that the
 // protected route does not list.
-func (a *guardAudit) checkOtherHosts(protected *match.Match[CompiledRoute]) {
+func (a *guardAudit) checkOtherHosts(protected *match.Match[CompiledRoute], requests []match.Request) {
 	hasPath := protected.Prefix() != 0
 	if slices.Contains(protected.Of.conditions.Hosts, "*") || (!hasPath && protected.Of.Respond != nil) {
 		// A route that refuses a whole host says nothing about other hosts.
 		return
 	}
-	for _, r := range requestsFor(protected, a.Example(protected)) {
+	for _, r := range requests {
 		source := a.sourceOf(protected.Of, r)
 		for _, b := range a.detoursByHost(protected, r) {
 			// A sibling is, for example, the host of one customer among many.
@@ -291,12 +343,12 @@ func (a *guardAudit) checkOtherHosts(protected *match.Match[CompiledRoute]) {
 // checkOtherListeners warns if a route that shares a listener with a protected match serves the same content without its
 // guards on a listener that the protected route does not list. A route only for that other listener is deliberate, and
 // so is a refusal for some listeners.
-func (a *guardAudit) checkOtherListeners(protected *match.Match[CompiledRoute]) {
+func (a *guardAudit) checkOtherListeners(protected *match.Match[CompiledRoute], requests []match.Request) {
 	listed := protected.Of.Spec.Listeners
 	if len(listed) == 0 || protected.Of.Spec.refusesAll() {
 		return
 	}
-	for _, r := range requestsFor(protected, a.Example(protected)) {
+	for _, r := range requests {
 		for _, open := range a.othersMatching(protected.Of, r) {
 			if !a.exposes(warnBypassed, open.Of, protected.Of, protected.Of) {
 				continue

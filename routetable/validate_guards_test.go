@@ -21,7 +21,15 @@ func TestAGuardThatDoesNotHoldIsAnError(t *testing.T) {
 		return "- {name: guard, upstream: app, auth: [{jwt: {jwks: /keys.json, algorithms: [RS256]" + more + "}}], hosts: [a.test]}\n"
 	}
 	const prefix = "match: [{path_prefix: /admin}]"
+	const images = "- {name: images, upstream: app, match: [{path_regex: '/.*[.]png'}]}"
+	const keys = "match: [{path_regex: '/.*[.]pem'}]"
 	for routes, want := range map[string]string{
+		guardFor("precedence: 1, listeners: [https], "+prefix) + images:                                                     "bypassed",
+		guardFor("hosts: [a.test], "+prefix) + images:                                                                       "unprotected-host",
+		guardFor("hosts: [a.test], "+keys) + "- {name: assets, upstream: app, match: [{path_prefix: /assets}]}":             "unprotected-host",
+		guardFor("hosts: [a.test], "+prefix) + strings.Replace(images, "app", "other", 1):                                   "",
+		guardFor("hosts: [a.test], "+prefix) + strings.Replace(images, "/.*", "/admin/icons/.*", 1):                         "",
+		guardFor("hosts: [a.test], "+prefix) + strings.Replace(images, "png'", "png', exclude: [{path_prefix: /admin}]", 1): "",
 		guardFor(prefix) + openSite:                                                                                      "",
 		guardFor(prefix) + "- {name: site, upstream: app, hosts: [a.test]}":                                              "bypassed",
 		guardFor("listeners: [https], "+prefix) + openSite:                                                               "bypassed",

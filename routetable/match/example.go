@@ -15,6 +15,12 @@ func (a *Audit[R]) Example(m *Match[R]) string {
 	return path
 }
 
+// commonPath returns a path that both matches accept, or "" if it finds none.
+func (a *Audit[R]) commonPath(m, o *Match[R]) string {
+	path, _ := a.find([]paths{m.paths, o.paths}, slices.Concat(m.Further.exclusions(), o.Further.exclusions()))
+	return path
+}
+
 // sharedPath returns a path that both matches accept, and that reaches winner on a host. It skips the intended
 // paths. exists is false if there is no such path. If the search is given up, the path is empty and exists is true.
 func (a *Audit[R]) sharedPath(host string, winner, protected *Match[R], intended ...paths) (path string, exists bool) {
