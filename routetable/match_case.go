@@ -1,6 +1,7 @@
 package routetable
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"sync"
@@ -184,23 +185,30 @@ func (t *Table) hiddenByCase(r *Request, rule *CompiledRoute) (hidden *match.Mat
 func (t *Table) findFolded(
 	folded *match.Request, sent []byte, rule *CompiledRoute,
 ) (winner *CompiledRoute, hidden *match.Match[CompiledRoute]) {
-	var first *match.Match[CompiledRoute]
+	var first, ownPattern *match.Match[CompiledRoute]
 	for m := range t.foldedIndex.Candidates(folded) {
 		if !m.Admits(folded) {
 			continue
 		}
 		written := &m.Of.conditions.Matches[m.Order]
-		if first == nil {
-			first = written
-			winner = m.Of
-		} else if !written.IsRespellingOf(first) { // routes for several spellings of one path are tied
+		if first != nil && !written.IsRespellingOf(first) { // routes for several spellings of one path are tied
 			continue
 		}
-		if m.Of == rule && written == first {
-			return winner, nil
-		}
+		winner = cmp.Or(winner, m.Of)
 		isBypassed := m.Of.hasGuards() && (m.Of.Spec.refusesAll() || rule.sharesUpstream(m.Of)) &&
 			lacksGuard(rule, m.Of)
+		if first == nil {
+			if !isBypassed && leavesGuardsInForce(written, folded.Path, sent, rule) {
+				if m.Of == rule {
+					ownPattern = cmp.Or(ownPattern, written)
+				}
+				continue
+			}
+			first = written
+			if m.Of == rule || (ownPattern != nil && ownPattern.SpellsPathOf(written)) {
+				return winner, nil
+			}
+		}
 		// A route for the path as it was sent wins here only if rule excludes another spelling of that path.
 		if written.Fits(sent) && (!isBypassed || !rule.conditions.HasExclusions()) {
 			return winner, nil
@@ -210,4 +218,13 @@ func (t *Table) findFolded(
 		}
 	}
 	return winner, hidden
+}
+
+// leavesGuardsInForce reports whether m wins a path in lower case without making that path public at the upstream of
+// rule. The pattern /items/[A-Z]+ does not open /items/export, and neither does a route to another upstream.
+func leavesGuardsInForce(m *match.Match[CompiledRoute], folded, sent []byte, rule *CompiledRoute) bool {
+	if m.HasPattern() && m.Of.hasCapitals() && !m.Fits(folded) {
+		return true
+	}
+	return m.Of != rule && !rule.sharesUpstream(m.Of) && !m.Fits(sent)
 }

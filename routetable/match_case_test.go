@@ -76,6 +76,19 @@ func TestCaseDoesNotHideAGuard(t *testing.T) {
 		{openSite + keyedAdmin + "- {name: z-page, upstream: app, match: [{path_prefix: /ADMIN}]}", "http", map[string]string{"/ADMIN/1": "z-page", "/Admin": "admin"}},
 		{openSite + "- {name: closed, respond: {status: 404}, match: [{path_prefix: /metrics}]}", "http", map[string]string{"/METRICS": "400"}},
 		{openSite + guardFor("rewrite: {path_prefix: /x}, match: [{path_prefix: /admin}]"), "http", map[string]string{"/ADMIN": "400"}},
+		{
+			"- {name: item, upstream: app, match: [{path_regex: '/items/[A-Z]+'}]}\n" + guardFor("match: [{path_prefix: /items/export}]"), "http",
+			map[string]string{"/items/EXPORT": "guard", "/items/SOFA": "item"},
+		},
+		{keyedAdmin + "- {name: page, upstream: app, match: [{path_regex: '/Admin(/.*)?'}]}", "http", map[string]string{"/Admin/1": "page"}},
+		{
+			openSite + keyedAdmin + "- {name: short, upstream: other, match: [{path_regex: '/[A-Z]{5}'}]}", "http",
+			map[string]string{"/Admin": "admin", "/ADMIN": "short", "/About": "site"},
+		},
+		{
+			openSite + keyedAdmin + "- {name: reports, upstream: other, match: [{path_prefix: /admin/reports}, {path_prefix: /cdn}]}", "http",
+			map[string]string{"/ADMIN/reports": "400", "/CDN": "site"},
+		},
 		{"- {name: site, upstream: other}\n" + keyedAdmin, "http", map[string]string{"/ADMIN": "site"}},
 		{"- {name: site, upstream: app, allow: [10.0.0.0/8]}\n" + keyedAdmin, "http", map[string]string{"/ADMIN": "400"}},
 		{"- {name: site, upstream: app, auth: [{api_key: {}}]}\n" + keyedAdmin, "http", map[string]string{"/ADMIN": "site"}},
@@ -174,6 +187,8 @@ func TestATableIsRefusedOrNoSpellingGetsPastItsGuard(t *testing.T) {
 		routes += "- {name: site, " + place + draw("other guard", "", "auth: [{api_key: {header: x-other}}], ") + "upstream: app}\n"
 		routes += draw("rival", "", "",
 			"- {name: images, "+place+"upstream: app, match: [{path_regex: '/.*[.]png'}]}\n",
+			"- {name: images, "+drawPlace()+"upstream: app, match: [{path_regex: '/.*[.]png'}]}\n",
+			"- {name: images, "+place+"upstream: app, match: [{path_regex: '/[A-Z]{5}'}]}\n",
 			"- {name: before, "+place+"upstream: app, match: [{"+match+"}]}\n")
 		routes += draw("redirect", "", "- {name: up, hosts: [a.test, b.test, c.test], precedence: 2, listeners: [http], redirect: {scheme: https}}\n")
 

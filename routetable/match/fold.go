@@ -53,6 +53,19 @@ func HasCapitals(path []byte) bool {
 // Fits reports whether the path, prefix or pattern of m matches a path. It ignores the exclusions of m.
 func (m *Match[R]) Fits(path []byte) bool { return m.includesBytes(path) }
 
+// HasPattern reports whether m selects its paths by a regular expression.
+func (m *Match[R]) HasPattern() bool { return m.regex != nil }
+
+// SpellsPathOf reports whether the pattern of m begins with the text with which the paths of o begin, in any case.
+func (m *Match[R]) SpellsPathOf(o *Match[R]) bool {
+	text := o.path
+	if o.regex != nil {
+		text = o.folded
+	}
+	text = strings.TrimSuffix(text, "/")
+	return len(m.folded) >= len(text) && strings.EqualFold(m.folded[:len(text)], text)
+}
+
 // HasExclusions reports whether a match of r excludes paths.
 func (r *Route[R]) HasExclusions() bool {
 	return slices.ContainsFunc(r.Matches, func(m Match[R]) bool { return len(m.Further.exclusions()) > 0 })
