@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,6 +24,7 @@ type target struct {
 const reasonAuthReplaced = "AuthReplaced"
 
 // addPolicies indexes the policies by their targets. If two policies have the same target, the older policy wins there.
+// The newer policy only adds the guards that the older policy does not set.
 func (b *builder) addPolicies() {
 	policies := make([]*policy.Policy, len(b.Policies))
 	for i := range b.Policies {
@@ -64,6 +66,9 @@ func (b *builder) attachPolicy(p *ourPolicy, index int) {
 			fmt.Sprintf("%s.sectionName: Gateway %s has no listener %s", field, at.object, at.listener),
 		}
 		p.gateways[g] = true
+		misplaced := *p
+		misplaced.problem = p.misfit
+		b.misplaced[g] = append(b.misplaced[g], &misplaced)
 	}
 	switch other := b.policies[at]; other {
 	case nil, p:
@@ -91,7 +96,7 @@ func (b *builder) policyFor(at target, r *route, users ...*ourGateway) *ourPolic
 			r.warn(g, policyApplied, problem{
 				string(gateway.PolicyReasonConflicted),
 				fmt.Sprintf(
-					"Policy %s does not apply, because Policy %s has the same target and is older",
+					"Policy %s does not apply, because Policy %s has the same target and is older. Only the guards that the older Policy lacks are added",
 					key(other),
 					key(p),
 				),
@@ -141,22 +146,28 @@ func (b *builder) policiesAt(r *route, l *listener) routePolicies {
 	if l.kind == "Gateway" { // a listener of a ListenerSet may have the same name
 		targets = append(targets, target{"Gateway", key(l.gateway), l.Name})
 	}
+	var out routePolicies
 	var all []*ourPolicy // the nearest first
-	for _, at := range append(targets, target{kind: "Gateway", object: key(l.gateway)}) {
+	takeGuards := func(policies ...*ourPolicy) {
+		for _, p := range policies {
+			if len(all) == 0 || valueOr(p.Spec.InheritAuth, true) {
+				out.takeGuards(p, !r.isTCP())
+			}
+		}
+	}
+	whole := target{kind: "Gateway", object: key(l.gateway)}
+	for _, at := range append(targets, whole) {
+		if at == whole { // a policy for a missing listener may be meant for this listener
+			takeGuards(b.misplaced[l.gateway]...)
+		}
 		if p := b.policyFor(at, r, l.gateway); p != nil {
+			takeGuards(p)
+			takeGuards(b.conflicting[at]...)
+			out.nearest = cmp.Or(out.nearest, p)
 			all = append(all, p)
 		}
 	}
-	if len(all) == 0 {
-		return routePolicies{}
-	}
-	out := routePolicies{nearest: all[0]}
-	for i, p := range all {
-		if i == 0 || valueOr(p.Spec.InheritAuth, true) {
-			out.takeGuards(p, !r.isTCP())
-		}
-	}
-	if !r.isTCP() && out.auth == nil && !out.isInvalid() {
+	if len(all) > 0 && !r.isTCP() && out.auth == nil && !out.isInvalid() {
 		reportLostAuth(r, l.gateway, all)
 	}
 	for _, p := range out.all() {

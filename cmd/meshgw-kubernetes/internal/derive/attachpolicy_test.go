@@ -38,7 +38,7 @@ func wantCondition(t *testing.T, plan *derive.Plan, name, kind, want string) {
 
 func TestAPolicyCanNameAListener(t *testing.T) {
 	t.Parallel()
-	c := shopWithUsers(t, policyFor(t, "staff", "Gateway", "web, sectionName: staff", password), policyFor(t, "typo", "Gateway", "web, sectionName: stuff", password))
+	c := shopWithUsers(t, policyFor(t, "staff", "Gateway", "web, sectionName: staff", password), policyFor(t, "typo", "Gateway", "web, sectionName: stuff", `route: {cache: {}}`))
 	c.HTTPRoutes[0].Spec.Hostnames = []gateway.Hostname{"shop.example.com", "staff.example.com"}
 	c.Gateways[0].Spec.Listeners = append(c.Gateways[0].Spec.Listeners, parse[gateway.Listener](t, `{name: staff, protocol: HTTP, port: 80, hostname: staff.example.com}`))
 	plan := from(t, c)
@@ -55,6 +55,31 @@ func TestAPolicyCanNameAListener(t *testing.T) {
 	}
 	wantCondition(t, plan, "staff", "Accepted", "True")
 	wantCondition(t, plan, "typo", "Accepted", "False TargetNotFound: spec.targetRefs[0].sectionName: Gateway shop/web has no listener stuff")
+}
+
+func TestAGuardForAMissingListenerClosesTheRoutesThatLackIt(t *testing.T) {
+	t.Parallel()
+	typo := policyFor(t, "typo", "Gateway", "web, sectionName: stuff", password)
+	plan := from(t, shopWithUsers(t, typo))
+	if r := plan.Table.Routes[0]; r.Split != nil || r.Respond.Status != 500 {
+		t.Errorf("got %+v", r)
+	}
+	wantCondition(t, plan, "cart", policyApplied, "has no listener stuff")
+
+	plan = from(t, shopWithUsers(t, typo, policyFor(t, "own", "HTTPRoute", "cart", password)))
+	if r := plan.Table.Routes[0]; r.Split == nil || len(r.Auth) != 1 {
+		t.Errorf("a route with its own password: got %+v", r)
+	}
+}
+
+func TestAPolicyThatLosesAConflictAddsItsGuards(t *testing.T) {
+	t.Parallel()
+	plan := from(t, shopWithUsers(t,
+		policyFor(t, "first", "HTTPRoute", "cart", `route: {allow: {cidrs: [10.0.0.0/8]}}`),
+		policyFor(t, "second", "HTTPRoute", "cart", `route: {auth: [{basic: {secret: {name: users}}}], allow: {cidrs: [0.0.0.0/0]}, cache: {}}`)))
+	if r := plan.Table.Routes[0]; len(r.Auth) != 1 || len(plan.Secrets) == 0 || r.Allow.CIDRs[0] != "10.0.0.0/8" || r.Cache != nil {
+		t.Errorf("got %+v with %d secrets", r, len(plan.Secrets))
+	}
 }
 
 func TestARouteKeepsTheAuthenticationOfItsGateway(t *testing.T) {

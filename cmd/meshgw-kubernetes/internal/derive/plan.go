@@ -101,6 +101,7 @@ type builder struct {
 
 	policies    map[target]*ourPolicy
 	conflicting map[target][]*ourPolicy       // the policies that have lost a target to an older policy
+	misplaced   map[*ourGateway][]*ourPolicy  // invalid copies of the policies that name a missing listener
 	httpHosts   map[*listener]map[string]bool // the hosts of the HTTPRoutes at each listener
 }
 
@@ -115,6 +116,7 @@ func From(c *Cluster, s Settings) *Plan {
 		serviceTLS:  map[string]*serviceTLS{},
 		policies:    map[target]*ourPolicy{},
 		conflicting: map[target][]*ourPolicy{},
+		misplaced:   map[*ourGateway][]*ourPolicy{},
 		httpHosts:   map[*listener]map[string]bool{},
 		plan:        NewPlan(),
 	}

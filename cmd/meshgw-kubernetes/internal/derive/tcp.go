@@ -108,13 +108,13 @@ func (b *builder) closedUpstream() string {
 // applyToTCP gives a TCP route the settings of the policies that apply to connections. If the nearest policy asks for a
 // login, which only a request can carry, the route denies all clients and the result says why.
 func (ps routePolicies) applyToTCP(r *routetable.Route, plan *Plan) *problem {
-	p := ps.nearest
-	if p == nil {
-		return nil
-	}
 	if ps.isInvalid() {
 		*r = Failing(r)
 		return nil // policiesAt has reported it
+	}
+	p := ps.nearest
+	if p == nil {
+		return nil
 	}
 	if len(p.route.Auth) > 0 || p.route.Tenants != nil {
 		*r = Failing(r)
