@@ -26,10 +26,12 @@ func ExplainRefusal(err error) string {
 		return "The provider names no audience for the token. If it never does, the route needs allow_untyped_tokens."
 	case errors.Is(err, auth.ErrUntyped):
 		return "The provider does not say that the token is an access token. If it never says so, the route needs an audience or allow_untyped_tokens."
+	case errors.Is(err, auth.ErrLoginResponse):
+		return "The token is not a bearer access token: it looks like the response of a login page, which is signed for another purpose. If you sign the token yourself, add the claim sub."
 	case errors.Is(err, auth.ErrNoCredential):
 		return "The token is not a bearer access token: its issuer has made it for another purpose."
 	case errors.Is(err, auth.ErrOtherKind):
-		return "The token is not a bearer access token: its claim typ, type, token_type or token_use names another kind, such as an ID token, and the route does not list that value in require."
+		return "The token is not a bearer access token: its claim typ, type, tokenType, token_type or token_use names another kind, such as an ID token, and the route does not list that value in require."
 	case errors.Is(err, auth.ErrBoundToKey):
 		return "The token is not a bearer access token: it is bound to a key (cnf), and the gateway cannot check such proofs."
 	case errors.Is(err, auth.ErrBoundToCertificate):

@@ -24,6 +24,9 @@ var (
 	ErrBoundToKey         = errors.New("bound to a key whose proof cannot be checked")
 	ErrBoundToCertificate = errors.New("bound to a certificate that the client has not presented")
 
+	// ErrLoginResponse means that a token has the claims of a signed authorization response. It wraps ErrNoCredential.
+	ErrLoginResponse = fmt.Errorf("%w: the response of a login page", ErrNoCredential)
+
 	// ErrTooLarge means that a token is longer than MaxTokenSize. It wraps ErrMalformed.
 	ErrTooLarge = fmt.Errorf("%w: the token is too large", ErrMalformed)
 

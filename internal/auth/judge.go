@@ -29,7 +29,7 @@ type Facts struct {
 
 // caveats are the reasons why a token may not be a bearer credential.
 type caveats struct {
-	isMessage  bool      // the issuer has signed it for another purpose, so no route accepts it
+	refusal    error     // set if the issuer has signed it for another purpose, so that no route accepts it
 	otherKinds []kindTag // a route accepts the token only if it requires all of these
 	isBound    bool
 	thumbprint string // of the client's certificate; empty if the token is bound to anything else
@@ -75,8 +75,8 @@ func (p *Policy) Judge(now time.Time, f *Facts) error {
 func (p *Policy) judgeCaveats(now time.Time, f *Facts) error {
 	c := f.caveats
 	switch {
-	case c.isMessage:
-		return ErrNoCredential
+	case c.refusal != nil:
+		return c.refusal
 	case !c.isBound:
 	case c.thumbprint == "":
 		return ErrBoundToKey
@@ -128,8 +128,14 @@ func firstOf(values []string) string {
 
 // caveatsOf returns nil if the claims are those of an ordinary access token.
 func caveatsOf(all map[string]json.RawMessage, isAnswer bool) *caveats {
-	c := caveats{isMessage: isEvent(all) || (!isAnswer && isAuthorizationResponse(all))}
-	for _, claim := range []string{"typ", "type", "token_type", "token_use"} {
+	var c caveats
+	switch {
+	case isEvent(all):
+		c.refusal = ErrNoCredential
+	case !isAnswer && isAuthorizationResponse(all):
+		c.refusal = ErrLoginResponse
+	}
+	for _, claim := range []string{"typ", "type", "tokenType", "token_type", "token_use"} {
 		if all[claim] == nil {
 			continue
 		}
@@ -145,7 +151,7 @@ func caveatsOf(all map[string]json.RawMessage, isAnswer bool) *caveats {
 			c.thumbprint, _ = parseString(methods["x5t#S256"]) // RFC 8705, section 3.1
 		}
 	}
-	if !c.isMessage && !c.isBound && c.otherKinds == nil {
+	if c.refusal == nil && !c.isBound && c.otherKinds == nil {
 		return nil
 	}
 	return &c
@@ -155,8 +161,8 @@ func caveatsOf(all map[string]json.RawMessage, isAnswer bool) *caveats {
 // lower case.
 func namesCredential(claim, value string, isAnswer bool) bool {
 	switch {
-	case claim == "type": // issuers also use this name for other things, such as the type of the user
-		return value != "refresh" && value != "refresh_token"
+	case claim == "type", claim == "tokenType": // these may also have the type of the user, or the token's format
+		return !slices.Contains([]string{"refresh", "refresh_token", "refresh-token", "refreshtoken"}, value)
 	case claim == "token_type" && isAnswer:
 		return value == "bearer" || value == "access_token"
 	case claim == "token_use" && isAnswer:
@@ -164,7 +170,8 @@ func namesCredential(claim, value string, isAnswer bool) bool {
 	case claim == "token_use" && value == "id": // Cognito's ID tokens are meant to be sent to APIs
 		return true
 	}
-	return slices.Contains([]string{"bearer", "access", "access_token", "accesstoken", "jwt", "at+jwt"}, value)
+	kinds := []string{"bearer", "access", "access_token", "access-token", "accesstoken", "jwt", "at+jwt"}
+	return slices.Contains(kinds, value)
 }
 
 // isEvent recognizes a security event token (RFC 8417), such as a logout token. The names of its events are URIs.

@@ -55,6 +55,8 @@ func TestTheCredentialsOfCommonProvidersAreAccepted(t *testing.T) {
 		"an ID token of Cognito":   `"sub": "1", "token_use": "id", "cognito:username": "ann", "cognito:groups": ["staff"], "at_hash": "h", "event_id": "1"`,
 		"Keycloak":                 `"sub": "1", "typ": "Bearer", "azp": "web", "session_state": "1", "realm_access": {"roles": ["a"]}`,
 		"Keycloak without sub":     `"typ": "Bearer", "azp": "web", "session_state": "1"`,
+		"Casdoor":                  `"sub": "1", "type": "normal-user", "tokenType": "access-token"`,
+		"a small service":          `"sub": "1", "token_type": "access-token"`,
 		"Simple JWT for Django":    `"token_type": "access", "user_id": 1, "jti": "1"`,
 		"claims of an application": `"sub": "1", "type": "admin", "state": "CA", "code": "7", "events": ["order:paid"]`,
 	} {
@@ -77,6 +79,7 @@ func TestOnlyACredentialIsAccepted(t *testing.T) {
 		{`"typ": "ID"`, map[string][]string{"typ": {"ID"}}, nil, nil},
 		{`"typ": "Offline"`, map[string][]string{"typ": {"ID"}}, auth.ErrOtherKind, auth.ErrOtherKind},
 		{`"type": "refresh"`, nil, auth.ErrOtherKind, auth.ErrNoCredential},
+		{`"type": "normal-user", "tokenType": "refresh-token"`, nil, auth.ErrOtherKind, auth.ErrNoCredential},
 		{`"token_type": "refresh"`, nil, auth.ErrOtherKind, auth.ErrNoCredential},
 		{`"token_type": "sliding"`, map[string][]string{"token_type": {"sliding"}}, nil, auth.ErrNoCredential},
 		{`"token_use": "id"`, nil, nil, auth.ErrNoCredential},
@@ -100,7 +103,7 @@ func TestTheSignedResponseOfALoginPageIsNoCredential(t *testing.T) {
 		``, `"code": "c"`, `"error": "login_required"`, `"state": "s", "iat": 1`, `"session_state": "1"`, `"id_token": "a.b.c"`,
 		`"access_token": "a.b.c", "token_type": "Bearer", "expires_in": "300"`,
 	} {
-		if err, _ := verdicts(t, policy(t, "EdDSA"), members); !errors.Is(err, auth.ErrNoCredential) {
+		if err, _ := verdicts(t, policy(t, "EdDSA"), members); !errors.Is(err, auth.ErrLoginResponse) {
 			t.Errorf("%s: got %v", members, err)
 		}
 	}

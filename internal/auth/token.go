@@ -151,7 +151,7 @@ func (s *unverifiedToken) parseClaims() (*Token, error) {
 	}
 	t.facts.caveats = caveatsOf(all, false)
 	if s.algorithm < HS256 && isEmptyResponse(all) { // small services sign such tokens on purpose, with a shared secret
-		t.facts.caveats = &caveats{isMessage: true}
+		t.facts.caveats = &caveats{refusal: ErrLoginResponse}
 	}
 	if value, ok := all["nbf"]; ok {
 		t.facts.notBefore, err = parseNumericDate(value)
