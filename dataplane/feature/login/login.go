@@ -3,8 +3,8 @@
 // A login is a sealed cookie (session.go, cookies.go), so any node can accept it (method.go). flow.go takes a browser
 // to the provider, callback.go receives it back, and pages.go shows it what has gone wrong. strength.go checks that a
 // login is as strong as the route has asked for, and identity.go decides what the provider's answers mean for the
-// user's claims. One node refreshes a login's token (refresh.go). A logout
-// (logout.go) adds to a replicated list (ended.go). introspect.go asks the provider about opaque tokens.
+// user's claims. One node refreshes a login's token (refresh.go). A logout (logout.go) adds to a replicated list
+// (ended.go) and revokes that token (revoke.go). introspect.go asks the provider about opaque tokens.
 package login
 
 import (
@@ -82,6 +82,8 @@ type logins struct {
 	asked     renewals                       // the refreshes that requests to this node have needed
 	performed renewals                       // the refreshes that this node has asked the provider for
 
+	revocations chan revocation // in the order in which they are due
+
 	events *prometheus.CounterVec
 }
 
@@ -100,6 +102,8 @@ func New(node *feature.Host, cfg Config) feature.Feature {
 		links:     feature.NewCache[string](node, cacheShare),
 		asked:     renewals{latest: feature.NewCache[*session](node, cacheShare)},
 		performed: renewals{latest: feature.NewCache[*session](node, cacheShare)},
+
+		revocations: make(chan revocation, maxWaitingRevocations),
 		events: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meshgw_login_events_total",
 			Help: "Logins, token refreshes, logouts and token introspections that this node has handled, by event and result (ok or failed).",
@@ -360,6 +364,7 @@ func (f *logins) run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { f.keys.Run(ctx) })
 	all.Go(func() { f.providers.run(ctx) })
+	all.Go(func() { f.sendRevocations(ctx) })
 	loop.Every(ctx, time.Minute, func(time.Time) {
 		now := f.node.Now()
 		f.ended.dropOld()

@@ -3,7 +3,6 @@ package login
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"net/http"
 	"net/url"
@@ -72,15 +71,23 @@ func (f *logins) logOut(x *exchange.Exchange, methods []*method) *feature.Respon
 	chosen := methods[0]
 	var ended *session // the login of chosen
 	done := map[string]bool{}
-	for _, m := range withPlainLogins(methods) {
-		s := m.sessionOf(x, f.node.Now())
+	methods = withPlainLogins(methods)
+	// Ending one login also ends the others from the same session at the provider, so first note which are still on.
+	sessions := make([]*openedSession, len(methods))
+	isOn := make([]bool, len(methods))
+	for i, m := range methods {
+		sessions[i] = m.sessionOf(x, f.node.Now())
+		isOn[i] = sessions[i] != nil && !m.ended.has(sessions[i])
+	}
+	for i, m := range methods {
+		s := sessions[i]
 		name := m.jar.names(x)[0]
 		if s == nil || done[name] {
 			continue
 		}
 		newest := s.session
 		// Without this check, a copy of an old cookie could cause any number of writes and calls.
-		if !m.ended.has(s) {
+		if isOn[i] {
 			m.endSession(s)
 			newest = m.endAtProvider(s.session)
 		}
@@ -176,8 +183,8 @@ func (m *method) endSession(s *openedSession) {
 // awaitProviderAtLogout is how long a logout waits for each call to the provider.
 const awaitProviderAtLogout = 2 * time.Second
 
-// endAtProvider revokes the refresh token of a login (RFC 7009), and returns the newest session. A login that is due
-// for a refresh gets it first, because the tokens in its cookie may have been replaced or signed with a withdrawn key.
+// endAtProvider revokes the refresh token of a login, and returns the newest session. A login that is due for a
+// refresh gets it first, because the tokens in its cookie may have been replaced or signed with a withdrawn key.
 func (m *method) endAtProvider(s *session) *session {
 	// Some providers end their own session together with its last refresh token.
 	if s.RefreshToken == "" || m.spec.LogoutURL == "none" {
@@ -190,17 +197,7 @@ func (m *method) endAtProvider(s *session) *session {
 		case <-time.After(awaitProviderAtLogout):
 		}
 	}
-	p, err := m.providers.get(m.source)
-	if err != nil || p.RevocationURL == "" || s.Refused {
-		return s
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), awaitProviderAtLogout)
-	defer cancel()
-	form := url.Values{"token": {s.RefreshToken}, "token_type_hint": {"refresh_token"}}
-	if _, err := m.postForm(ctx, p, p.RevocationURL, form); err != nil {
-		m.node.Log.Warn().Err(describeFormError("revocation", err)).Str("route", m.rule.Name).
-			Msg("a login has ended, but its refresh token could not be revoked")
-	}
+	m.revoke(s)
 	return s
 }
 

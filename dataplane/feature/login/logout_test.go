@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // newSiteWithLogout returns a site whose provider has a logout page and a revocation endpoint.
@@ -58,8 +60,42 @@ func TestALogoutSendsTheNewestIDTokenAndRevokesTheRefreshToken(t *testing.T) {
 		}
 		s.send(http.MethodPost, "/.meshgw/logout", 200, "logged out", "Cookie", copied)
 		s.expectCalls("refresh_token", 1)
+		s.expectCalls("/revoke", 0) // the browser has yet to reach the provider's logout page
+		s.awaitRevocations(1)
 		s.expectCalls("revoked r", 1)
 	}
+}
+
+// awaitRevocations lets the time pass for which revocations wait.
+func (s *site) awaitRevocations(count int) {
+	s.t.Helper()
+	s.pass(time.Minute)
+	poll.Until(s.t, "the provider has got the revocations", func() (ok bool) {
+		s.change(func() { ok = s.calls["/revoke"] >= count })
+		return ok
+	})
+}
+
+func TestALogoutRevokesTheTokensOfAllLoginsFromOneSession(t *testing.T) {
+	s := newSiteWithLogout(t, `
+routes:
+  - {name: wiki, upstream: up, auth: {login: &login {issuer: ISSUER, client_id: wiki, client_secret: s3cret, anyone: true}}}
+  - {name: sync, match: {path: /sync}, upstream: up, auth: {login: {<<: *login, scopes: [offline_access]}}}
+`)
+	s.set("sid", "1")
+	s.open("/", 200, "")
+	s.open("/sync", 200, "")
+	s.hintOfLogout()
+	s.awaitRevocations(2)
+}
+
+func TestWithoutALogoutPageTheRefreshTokenIsRevokedAtOnce(t *testing.T) {
+	s := newSiteWithLogout(t, "")
+	s.change(func() { delete(s.metadata, "end_session_endpoint") })
+	s.apply(wiki)
+	s.open("/", 200, "ann")
+	s.expect("/.meshgw/logout", 200, "logged out")
+	s.expectCalls("revoked r", 1)
 }
 
 func TestALogoutNeverSendsTheIDTokenOfThePreviousUser(t *testing.T) {
@@ -84,9 +120,8 @@ func TestALogoutDoesNotDependOnTheRevocation(t *testing.T) {
 	s.answer("/revoke", 503, "")
 	s.hintOfLogout()
 	s.expect("/", 401, "")
-	if !s.log.has("could not be revoked") {
-		t.Error("the failure was not logged")
-	}
+	s.pass(time.Minute)
+	poll.Until(t, "the failure is logged", func() bool { return s.log.has("could not be revoked") })
 }
 
 func TestALogoutThatLeavesTheProviderAloneRevokesNothing(t *testing.T) {
