@@ -7,6 +7,7 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -28,7 +29,7 @@ const routes = `
 tenants:
   - {name: acme, identify: {jwt_claim: {name: organization, value: acme}}}
   - {name: globex, identify: {jwt_claim: {name: organization, value: globex}}}
-defaults: {route: {upstream: "SERVICE"}}
+defaults: {route: {upstream: "SERVICE", allow_http: true}}
 routes:
   - {name: bye, match: {path: /bye}}
   - name: wiki
@@ -154,6 +155,8 @@ func (s *site) testLogout(t *testing.T) {
 		t.Error("the session at Keycloak has outlived the logout")
 	}
 	logout := b.step("ann", s.url+"/.meshgw/logout")
+	// Without its session, Keycloak's logout page would not pass the logout on to an identity provider.
+	s.administer(t, http.MethodGet, s.name+"/users/"+s.name+"ann/sessions", nil).expect(200, `"wiki"`)
 	b.bearer(s.url+"/jwt/wiki", logout.parameter("id_token_hint")).expect(401, "not a bearer access token")
 	b.get(s.url+"/wiki").expect(401, "requires a login")
 }
@@ -170,9 +173,13 @@ func (s *site) testRevocation(t *testing.T) {
 	}
 	time.Sleep(shortLifetime)
 	b.step("ann", s.url+"/.meshgw/logout").expect(303, "")
-	if hasOfflineToken() {
-		t.Error("the offline token has outlived the logout")
-	}
+	poll.Within(t, 2*time.Minute, "the offline token is revoked", func() error {
+		time.Sleep(3 * time.Second) // each call costs Keycloak a password check
+		if hasOfflineToken() {
+			return errors.New("it is still among the user's consents")
+		}
+		return nil
+	})
 }
 
 func (s *site) testBackChannelLogout(t *testing.T) {
