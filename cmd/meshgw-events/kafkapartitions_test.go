@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -262,6 +263,33 @@ func TestKafkaOffsetsOfAnEarlierTopicDoNotApply(t *testing.T) {
 	}
 	if len(ids) != 15 {
 		t.Errorf("15 events have %d IDs", len(ids))
+	}
+}
+
+// A broker acknowledges a batch without storing it if the producer has used its sequence number before. Before Kafka 4.1,
+// events reach a recreated topic before the replica knows that it is another topic.
+func TestKafkaEventsOfARecreatedTopicAreNotTakenForDuplicates(t *testing.T) {
+	t.Parallel()
+	k := startKafka(t, kfake.MaxVersions(kversion.V4_0_0()))
+	p, admin := start(t, "--broker", k.url()), k.admin(t)
+	p.post("/publish/orders", "old", "Event-Key: a").want(t, 202, "")
+	must(admin.DeleteTopic(t.Context(), "orders"))
+	must(admin.CreateTopic(t.Context(), 4, 1, nil, "orders"))
+	p.post("/publish/orders", "first", "Event-Key: c")
+	poll.Within(t, patience, "the replica notices the new topic", func() error {
+		if p.post("/publish/orders", "probe", "Event-Key: a").status == 202 {
+			return errors.New("events are still accepted")
+		}
+		return nil
+	})
+	stored := func() (n int64) {
+		must(admin.ListEndOffsets(t.Context(), "orders")).Each(func(o kadm.ListedOffset) { n += o.Offset })
+		return n
+	}
+	before := stored()
+	p.post("/publish/orders", "second", "Event-Key: c").want(t, 202, "")
+	if stored() == before {
+		t.Error("an event got 202, and was not stored")
 	}
 }
 

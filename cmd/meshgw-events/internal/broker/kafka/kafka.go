@@ -37,6 +37,7 @@ type Kafka struct {
 
 	mu        sync.Mutex
 	producers map[producerKind]*kgo.Client
+	retiring  sync.WaitGroup // closes the producers that were replaced
 }
 
 // Open connects when the first event comes. compression is none, gzip, snappy, lz4 or zstd.
@@ -127,6 +128,7 @@ func (k *Kafka) Close() {
 	for _, client := range k.producers {
 		client.Close()
 	}
+	k.retiring.Wait()
 }
 
 // source returns the Kafka topic from which the events of topic are read.

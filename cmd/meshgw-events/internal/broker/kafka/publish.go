@@ -88,6 +88,24 @@ func (k *Kafka) producer(kind producerKind) (*kgo.Client, error) {
 	return client, err
 }
 
+// retire makes later events use a new client, and closes the old one when its records are done. To purge a topic from the
+// client is not safe: it restarts the topic's sequence numbers under the same producer ID, and a broker acknowledges a
+// batch with a number that it has seen without storing it.
+func (k *Kafka) retire(kind producerKind, client *kgo.Client) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.producers[kind] != client {
+		return
+	}
+	delete(k.producers, kind)
+	k.retiring.Go(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), deliveryTimeout)
+		defer cancel()
+		_ = client.Flush(ctx) // Close fails the records that are left
+		client.Close()
+	})
+}
+
 // Publish returns when all in-sync replicas have the event.
 func (k *Kafka) Publish(ctx context.Context, topic string, e *event.Event) error {
 	return k.publish(ctx, cmp.Or(broker.Retried(topic, e), k.destination(topic)), anyPartition, e)
@@ -204,7 +222,7 @@ func (k *Kafka) produce(ctx context.Context, kind producerKind, t *ticket, r *kg
 		err = t.late()
 	}
 	if errors.Is(err, kerr.UnknownTopicID) { // the topic was created again, and the client keeps its old ID
-		client.PurgeTopicsFromClient(r.Topic)
+		k.retire(kind, client)
 		k.checks.Forget(r.Topic)
 	}
 	err = explain(err)
