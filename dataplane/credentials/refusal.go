@@ -31,7 +31,7 @@ func ExplainRefusal(err error) string {
 	case errors.Is(err, auth.ErrNoCredential):
 		return "The token is not a bearer access token: its issuer has made it for another purpose."
 	case errors.Is(err, auth.ErrOtherKind):
-		return "The token is not a bearer access token: its claim typ, type, tokenType, token_type or token_use names another kind, such as an ID token, and the route does not list that value in require."
+		return "The token is not a bearer access token: its claim typ, type, tokenType, tokenName, token_type or token_use names another kind, such as an ID token, and the route does not list that value in require."
 	case errors.Is(err, auth.ErrBoundToKey):
 		return "The token is not a bearer access token: it is bound to a key (cnf), and the gateway cannot check such proofs."
 	case errors.Is(err, auth.ErrBoundToCertificate):

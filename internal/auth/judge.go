@@ -135,7 +135,7 @@ func caveatsOf(all map[string]json.RawMessage, isAnswer bool) *caveats {
 	case !isAnswer && isAuthorizationResponse(all):
 		c.refusal = ErrLoginResponse
 	}
-	for _, claim := range []string{"typ", "type", "tokenType", "token_type", "token_use"} {
+	for _, claim := range []string{"typ", "type", "tokenType", "tokenName", "token_type", "token_use"} {
 		if all[claim] == nil {
 			continue
 		}
@@ -145,7 +145,8 @@ func caveatsOf(all map[string]json.RawMessage, isAnswer bool) *caveats {
 			}
 		}
 	}
-	if confirmation, ok := all["cnf"]; ok { // RFC 7800
+	// RFC 7800. Some providers send every claim that they know, with null for those that a token lacks.
+	if confirmation, ok := all["cnf"]; ok && string(confirmation) != "null" {
 		c.isBound = true
 		if methods, _ := parseObject(confirmation); len(methods) == 1 {
 			c.thumbprint, _ = parseString(methods["x5t#S256"]) // RFC 8705, section 3.1
@@ -161,7 +162,11 @@ func caveatsOf(all map[string]json.RawMessage, isAnswer bool) *caveats {
 // lower case.
 func namesCredential(claim, value string, isAnswer bool) bool {
 	switch {
-	case claim == "type", claim == "tokenType": // these may also have the type of the user, or the token's format
+	case claim == "tokenName" && value == "id_token": // PingAM and OpenAM
+		return false
+	case claim == "type",
+		claim == "tokenType",
+		claim == "tokenName": // also used for a user's type, a format or a label
 		return !slices.Contains([]string{"refresh", "refresh_token", "refresh-token", "refreshtoken"}, value)
 	case claim == "token_type" && isAnswer:
 		return value == "bearer" || value == "access_token"
