@@ -236,14 +236,14 @@ func isOutage(err error) bool {
 		strings.HasPrefix(err.Error(), "oauth2: cannot parse json")
 }
 
-// comesFromProxy reports whether a response has neither the status nor the error code of a refusal. A proxy answers
-// with 404 or a redirect while the provider behind it restarts, and its body may have an error code of its own.
+// comesFromProxy reports whether a response is that of a proxy that has no route to the provider, as during a restart.
+// A response with an error code is the provider's, which may have deleted the user. Spring's gateway only repeats the
+// name of the status in that field.
 func comesFromProxy(e *oauth2.RetrieveError) bool {
-	statuses := []int{http.StatusOK, http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden}
-	codes := []string{
-		"invalid_request", "invalid_grant", "invalid_scope", "invalid_token", "unsupported_grant_type", "access_denied",
-	}
-	return !slices.Contains(statuses, e.Response.StatusCode) && !slices.Contains(codes, e.ErrorCode)
+	status := e.Response.StatusCode
+	noRoute := []int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusMisdirectedRequest}
+	hasCode := e.ErrorCode != "" && e.ErrorCode != http.StatusText(status)
+	return !hasCode && (status/100 == 3 || slices.Contains(noRoute, status))
 }
 
 // isRefusal reports whether the provider has answered with an error that is not an outage. Providers agree neither on
