@@ -29,7 +29,7 @@ type revocation struct {
 // revokeAfter, unless too many others are waiting.
 func (m *method) revoke(s *session) {
 	p, err := m.providers.get(m.source)
-	if err != nil || p.RevocationURL == "" || s.Refused {
+	if err != nil || !p.revokesSingleLogins() || s.Refused {
 		return
 	}
 	r := revocation{m.client, p, s.RefreshToken, m.node.Now().Add(revokeAfter)}
@@ -41,6 +41,12 @@ func (m *method) revoke(s *session) {
 		}
 	}
 	r.send(context.Background())
+}
+
+// revokesSingleLogins reports whether the provider can revoke one login's token. Google instead withdraws all that the
+// user has granted to the project, which would end the logins on other devices, and the tokens of other applications.
+func (d *document) revokesSingleLogins() bool {
+	return d.RevocationURL != "" && d.IssuerURL != "https://accounts.google.com"
 }
 
 // sendRevocations sends each waiting revocation when it is due. When ctx ends, it sends the rest at once.
