@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/oauth2"
 
+	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/loginspec"
@@ -237,12 +238,12 @@ func isOutage(err error) bool {
 }
 
 // comesFromProxy reports whether a response is that of a proxy that has no route to the provider, as during a restart.
-// A response with an error code is the provider's, which may have deleted the user. Spring's gateway only repeats the
-// name of the status in that field.
+// A response with an error code is the provider's, which may have deleted the user. The exceptions are the code of a
+// meshgw in front of the provider, and the name of the status, which Spring's gateway puts in that field.
 func comesFromProxy(e *oauth2.RetrieveError) bool {
 	status := e.Response.StatusCode
 	noRoute := []int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusMisdirectedRequest}
-	hasCode := e.ErrorCode != "" && e.ErrorCode != http.StatusText(status)
+	hasCode := !slices.Contains([]string{"", problem.NoRoute.String(), http.StatusText(status)}, e.ErrorCode)
 	return !hasCode && (status/100 == 3 || slices.Contains(noRoute, status))
 }
 

@@ -48,6 +48,7 @@ func TestARefreshAppliesWhatTheProviderHasChanged(t *testing.T) {
 		{200, func(s *site) { s.answer("/token", 503, `{"error": "temporarily_unavailable"}`) }},
 		{200, func(s *site) { s.answer("/token", 429, "") }},
 		{200, func(s *site) { s.answer("/token", 404, "404 page not found") }},
+		{200, func(s *site) { s.answer("/token", 404, `{"error": "no_route"}`) }},
 		{200, func(s *site) { s.answer("/token", 404, `{"error": "Not Found"}`) }},
 		{200, func(s *site) { s.answer("/token", 405, "<h1>405 Not Allowed</h1>") }},
 		{401, func(s *site) { s.answer("/token", 404, `{"error": "user_not_found"}`) }},
