@@ -205,7 +205,7 @@ func (t *Table) findFolded(
 				continue
 			}
 			first = written
-			if m.Of == rule || (ownPattern != nil && ownPattern.SpellsPathOf(written)) {
+			if m.Of == rule || (ownPattern != nil && ownPattern.SpellsPathOf(written, sent)) {
 				return winner, nil
 			}
 		}

@@ -80,6 +80,18 @@ func TestCaseDoesNotHideAGuard(t *testing.T) {
 			"- {name: item, upstream: app, match: [{path_regex: '/items/[A-Z]+'}]}\n" + guardFor("match: [{path_prefix: /items/export}]"), "http",
 			map[string]string{"/items/EXPORT": "guard", "/items/SOFA": "item"},
 		},
+		{
+			"- {name: item, upstream: app, match: [{path_regex: '/items/[A-Z][A-Z0-9]{3,11}'}]}\n" + guardFor("match: [{path_regex: '/items/(ex|im)port'}]"), "http",
+			map[string]string{"/items/EXPORT": "400", "/items/SOFA": "item"},
+		},
+		{
+			"- {name: item, upstream: app, match: [{path_regex: '/shop/[A-Z]+'}]}\n" + guardFor("match: [{path_regex: '/[^/]+/settings'}]"), "http",
+			map[string]string{"/shop/SETTINGS": "400", "/shop/SOFA": "item"},
+		},
+		{
+			"- {name: page, upstream: app, match: [{path_regex: '/Admin/[0-9]+'}]}\n" + guardFor("match: [{path_regex: '/admin/.*'}]"), "http",
+			map[string]string{"/Admin/1": "page"},
+		},
 		{keyedAdmin + "- {name: page, upstream: app, match: [{path_regex: '/Admin(/.*)?'}]}", "http", map[string]string{"/Admin/1": "page"}},
 		{
 			openSite + keyedAdmin + "- {name: short, upstream: other, match: [{path_regex: '/[A-Z]{5}'}]}", "http",
@@ -159,6 +171,9 @@ func TestIgnoringCaseDoesNotAllocate(t *testing.T) {
 // drawSpelling returns a path that a lenient server reads as path.
 func drawSpelling(t *rapid.T, path string) string {
 	spelled := []byte(path)
+	if rapid.IntRange(0, 3).Draw(t, "all capitals") == 0 {
+		spelled = bytes.ToUpper(spelled)
+	}
 	for i, c := range spelled {
 		if 'a' <= c && c <= 'z' && rapid.IntRange(0, 3).Draw(t, "capital") == 0 {
 			spelled[i] = c - 'a' + 'A'
@@ -181,7 +196,7 @@ func TestATableIsRefusedOrNoSpellingGetsPastItsGuard(t *testing.T) {
 		place := drawPlace()
 		guard := draw("guard", "auth: [{api_key: {}}]", "allow: [10.0.0.0/8]", "deny: [192.0.2.0/24]")
 		match := draw("match", "path_prefix: /admin", "path_prefix: /Admin", "path_regex: '/admin(/.*)?'", "path_regex: '/[A-C]dmin(/.*)?'",
-			"path: /admin", "path_prefix: /admin*", "path_regex: ^/admin")
+			"path_regex: '/[a-c]dmin(/.*)?'", "path_regex: /a.min", "path: /admin", "path_prefix: /admin*", "path_regex: ^/admin")
 		routes := fmt.Sprintf("- {name: guard, %s%s%s, upstream: app, match: [{%s}]}\n",
 			draw("place", place, place, drawPlace()), draw("precedence", "", "precedence: 1, "), guard, match)
 		routes += "- {name: site, " + place + draw("other guard", "", "auth: [{api_key: {header: x-other}}], ") + "upstream: app}\n"
@@ -189,6 +204,8 @@ func TestATableIsRefusedOrNoSpellingGetsPastItsGuard(t *testing.T) {
 			"- {name: images, "+place+"upstream: app, match: [{path_regex: '/.*[.]png'}]}\n",
 			"- {name: images, "+drawPlace()+"upstream: app, match: [{path_regex: '/.*[.]png'}]}\n",
 			"- {name: images, "+place+"upstream: app, match: [{path_regex: '/[A-Z]{5}'}]}\n",
+			"- {name: images, "+place+"upstream: app, match: [{path_regex: '/[A-Z][A-Z0-9]{2,9}(/[A-Z]+)?'}]}\n",
+			"- {name: reports, "+place+"upstream: other, match: [{path_prefix: /admin/users}]}\n",
 			"- {name: before, "+place+"upstream: app, match: [{"+match+"}]}\n")
 		routes += draw("redirect", "", "- {name: up, hosts: [a.test, b.test, c.test], precedence: 2, listeners: [http], redirect: {scheme: https}}\n")
 
@@ -199,7 +216,11 @@ func TestATableIsRefusedOrNoSpellingGetsPastItsGuard(t *testing.T) {
 		accepted++
 		table, _ := routetable.Compile(file.Spec)
 		for range 20 {
-			path := drawSpelling(t, draw("path", "/admin", "/admin/", "/admin/users", "/admin/scan.png"))
+			path := draw("path", "/admin", "/admin/", "/admin/users", "/admin/scan.png")
+			if match == "path_regex: /a.min" {
+				path = draw("path of the pattern", "/admin", "/admin/")
+			}
+			path = drawSpelling(t, path)
 			r := requestOn(draw("listener", "http", "https", "http behind TLS"), draw("host", "a.test", "b.test", "c.test"), path)
 			if got := servedBy(table, r); got == "site" || got == "images" || got == "before" {
 				t.Fatalf("%s%s on %s (TLS at a proxy: %t) is served by %s, with\n%s", r.Host, path, r.Listener, r.HTTPS, got, routes)

@@ -56,10 +56,16 @@ func (m *Match[R]) Fits(path []byte) bool { return m.includesBytes(path) }
 // HasPattern reports whether m selects its paths by a regular expression.
 func (m *Match[R]) HasPattern() bool { return m.regex != nil }
 
-// SpellsPathOf reports whether the pattern of m begins with the text with which the paths of o begin, in any case.
-func (m *Match[R]) SpellsPathOf(o *Match[R]) bool {
+// SpellsPathOf reports whether the pattern of m, which matches the path sent, is written as an exception to o. It must
+// begin like the paths of o, in any case. That says little if o has a pattern too, as /items/[A-Z]+ and
+// /items/(ex|im)port show, so o must then match the path as well, or m must spell the text of o in another case.
+func (m *Match[R]) SpellsPathOf(o *Match[R], sent []byte) bool {
 	text := o.path
 	if o.regex != nil {
+		shared := min(len(m.literal), len(o.literal))
+		if m.literal[:shared] == o.literal[:shared] && !m.IsRespellingOf(o) && !o.Fits(sent) {
+			return false
+		}
 		text = o.folded
 	}
 	text = strings.TrimSuffix(text, "/")
