@@ -96,6 +96,9 @@ func printIncidents(w io.Writer, incidents []api.Incident, showsAll bool, flags 
 		api.IncidentContained: "no harm to clients is visible",
 		api.IncidentOver:      "the requests succeed again",
 	}
+	if slices.ContainsFunc(incidents, func(i api.Incident) bool { return i.Code == "guard_open" }) {
+		meanings[api.IncidentContained] = "requests succeed, but some can get past a guard"
+	}
 	const partIndent = findingIndent + "    "
 	for i, incident := range incidents {
 		if i == 0 || incident.State != incidents[i-1].State {

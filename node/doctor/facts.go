@@ -30,6 +30,8 @@ type Facts struct {
 	Maintenance []string `json:"maintenance,omitempty"` // the hosts in maintenance mode
 
 	OpenGuards []OpenGuard `json:"open_guards,omitempty"`
+	// GuardsUnchecked says that OpenGuards describes an earlier table, because the audit is still running.
+	GuardsUnchecked bool `json:"guards_unchecked,omitempty"`
 
 	// TenantClashes describes how tenants of the route table conflict with stored tenants.
 	TenantClashes []string `json:"tenant_clashes,omitempty"`

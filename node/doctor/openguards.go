@@ -28,3 +28,17 @@ func (r Survey) openGuards(ofControllers bool) []api.Finding {
 		return fmt.Sprintf("route %s: %s", g.Route, g.Reason), fixGuard
 	})
 }
+
+// uncheckedGuards notes the nodes that are still looking for open guards in their table.
+func (r Survey) uncheckedGuards() []api.Finding {
+	nodes := r.nodesWhere(func(a NodeReport) bool { return a.GuardsUnchecked })
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []api.Finding{{
+		Code:  "guards_unchecked",
+		What:  "the guards of the newest routes are still being checked, so guard_open may be missing or outdated",
+		Nodes: nodes,
+		Next:  "meshgw doctor # again, in a minute",
+	}}
+}

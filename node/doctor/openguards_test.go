@@ -21,3 +21,11 @@ func TestAnOpenGuardIsAFindingUnlessAControllerOwnsTheRoute(t *testing.T) {
 		t.Errorf("got %+v, want one finding about admin", routes)
 	}
 }
+
+func TestAnUnfinishedAuditOfTheGuardsIsANote(t *testing.T) {
+	r := well()
+	r.Answers[0].GuardsUnchecked = true
+	if routes := diagnose(r).Checks[0]; !routes.OK || len(routes.Notes) != 1 || routes.Notes[0].Code != "guards_unchecked" {
+		t.Errorf("got %+v, want only a note", routes)
+	}
+}

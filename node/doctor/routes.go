@@ -16,7 +16,7 @@ const driftDelay = 10 * time.Second
 func (r Survey) routes(shares []*routeShares) api.Check {
 	c := api.Check{
 		Name:  api.CheckRoutes,
-		Notes: slices.Concat(r.maintenance(), r.trial(), r.sources(), r.openGuards(true)),
+		Notes: slices.Concat(r.maintenance(), r.trial(), r.sources(), r.openGuards(true), r.uncheckedGuards()),
 	}
 	version, digest, holders := r.newest()
 	c.Summary = fmt.Sprintf("%s on version %d %s", plural(holders, "node"), version, short(digest))

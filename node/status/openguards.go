@@ -2,42 +2,72 @@ package status
 
 import (
 	"sync"
+	"time"
 
 	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// guardAudit keeps the open guards of the latest table, because finding them compares all routes.
+// auditWait is how long the facts wait for an audit. The doctor waits only calls.Timeout for them.
+const auditWait = time.Second
+
+// guardAudit keeps the open guards of the latest table, because finding them compares all routes. That can take seconds,
+// so it happens in a goroutine, which audits one table and ends. At most one runs at a time.
 type guardAudit struct {
-	mu     sync.Mutex
-	digest string
-	found  []doctor.OpenGuard
+	mu      sync.Mutex
+	digest  string // the table that found describes
+	found   []doctor.OpenGuard
+	running chan struct{} // closed when the current audit ends; nil between audits
 }
 
-// openGuards returns the first guards of a table that do not hold.
-func (a *guardAudit) openGuards(table *routetable.Table) []doctor.OpenGuard {
+// openGuards returns the first guards of a table that do not hold. If the audit takes too long, it returns the result for
+// an earlier table, and isStale is true.
+func (a *guardAudit) openGuards(table *routetable.Table) (found []doctor.OpenGuard, isStale bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.digest == table.Digest() {
-		return a.found
+	deadline := time.Now().Add(auditWait)
+	for a.digest != table.Digest() {
+		if a.running == nil {
+			a.running = make(chan struct{})
+			go a.run(table)
+		}
+		running, left := a.running, time.Until(deadline)
+		if left <= 0 {
+			return a.found, true
+		}
+		a.mu.Unlock()
+		select {
+		case <-running:
+		case <-time.After(left):
+		}
+		a.mu.Lock()
 	}
+	return a.found, false
+}
+
+func (a *guardAudit) run(table *routetable.Table) {
+	found := findOpenGuards(table)
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	a.digest = table.Digest()
-	a.found = nil
+	a.found = found
+	close(a.running)
+	a.running = nil
+}
+
+func findOpenGuards(table *routetable.Table) (found []doctor.OpenGuard) {
 	count := map[bool]int{} // so that the routes of controllers do not crowd out the other routes
 	for _, p := range table.AllOpenGuards(sched.Yield) {
 		route := table.CompiledRoute(routetable.ParseID(p.Object).Name)
 		isGenerated := route.Program() != ""
 		if count[isGenerated]++; count[isGenerated] <= maxFailures {
-			a.found = append(
-				a.found,
-				doctor.OpenGuard{
-					Route:      route.Name,
-					Controller: route.Program(),
-					Reason:     p.Message + " [" + p.Name + "]",
-				},
-			)
+			found = append(found, doctor.OpenGuard{
+				Route:      route.Name,
+				Controller: route.Program(),
+				Reason:     p.Message + " [" + p.Name + "]",
+			})
 		}
 	}
-	return a.found
+	return found
 }
