@@ -18,7 +18,13 @@ import (
 //
 // The warnings are about the routes of part for which isChanged returns true.
 func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) Problems {
+	return t.bypassed(part, isChanged, func() {})
+}
+
+// bypassed is Bypassed. It calls yield between the steps of its work.
+func (t *Table) bypassed(part *Spec, isChanged func(ID) bool, yield func()) Problems {
 	a := &guardAudit{
+		yield:     yield,
 		table:     t,
 		changed:   t.changedRoutes(part, isChanged),
 		bypassing: map[*match.Match[CompiledRoute]]bool{},
@@ -37,6 +43,7 @@ func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) Problems {
 type guardAudit struct {
 	match.Audit[CompiledRoute]
 	table    *Table
+	yield    func()
 	changed  map[*CompiledRoute]int // the index of each changed route in its file
 	warnings Problems
 
@@ -190,8 +197,10 @@ func (a *guardAudit) checkDetours() {
 			continue
 		}
 		for i := range r.conditions.Matches {
+			a.yield()
 			m := &r.conditions.Matches[i]
 			a.checkSlash(m)
+			a.checkHead(m)
 			requests := a.examplesOf(m, overlaps)
 			a.checkOtherHosts(m, requests)
 			a.checkOtherListeners(m, requests)
@@ -244,16 +253,25 @@ func (r *CompiledRoute) servesMoreThan(other *CompiledRoute) bool {
 }
 
 // checkSlash warns if a protected match has an exact path, and a route without its guards forwards that path with a
-// final slash, or without it. Many servers ignore that slash, and PHP runs /setup.php for /setup.php/x.
+// final slash, or without it. The same goes for a slash after the pattern of a protected match that forwards requests.
+// Many servers ignore that slash, and PHP runs /setup.php for /setup.php/x.
 func (a *guardAudit) checkSlash(protected *match.Match[CompiledRoute]) {
 	written := writtenMatch(protected)
-	if written.Path == "" || written.Path == "/" {
+	isPattern := protected.HasPattern() && len(protected.Of.Targets) > 0
+	if !isPattern && (written.Path == "" || written.Path == "/") {
 		return
 	}
 	path := a.Example(protected)
 	other, hadSlash := strings.CutSuffix(path, "/")
 	if !hadSlash {
 		other += "/"
+	}
+	advice := "write path_prefix instead of path"
+	if isPattern {
+		if path == "" || hadSlash || protected.Fits([]byte(other)) {
+			return
+		}
+		advice = "add (/.*)? to the end of the pattern"
 	}
 	name := warnTrailingSlash
 	reason := "which many servers treat as the same path"
@@ -273,18 +291,52 @@ func (a *guardAudit) checkSlash(protected *match.Match[CompiledRoute]) {
 			a.warn(
 				name,
 				protected,
-				"%s gets %s, %s: write path_prefix instead of path",
+				"%s gets %s, %s: %s",
 				describeWinner(winner.Of, protected.Of),
 				other,
 				reason,
+				advice,
 			)
 		} else {
 			a.warn(
 				name,
 				winner,
-				"gets %s, %s, past %s: write path_prefix instead of path there",
+				"gets %s, %s, past %s: %s there",
 				other,
 				reason,
+				describeProtected(winner.Of, protected.Of),
+				advice,
+			)
+		}
+		return
+	}
+}
+
+// checkHead warns if a protected match lists GET but not HEAD, and a route for all methods serves HEAD without its
+// guards. Servers run the handler of GET for such a request, and send its status and headers.
+func (a *guardAudit) checkHead(protected *match.Match[CompiledRoute]) {
+	methods := writtenMatch(protected).Methods
+	if !slices.Contains(methods, "GET") || slices.Contains(methods, "HEAD") {
+		return
+	}
+	for _, r := range requestsFor(protected, a.Example(protected)) {
+		r.Method = []byte("GET")
+		source := a.sourceOf(protected.Of, r)
+		r.Method = []byte("HEAD")
+		winner := a.winnerOf(r)
+		if winner == nil || len(writtenMatch(winner).Methods) > 0 ||
+			!a.exposes(warnBypassed, winner.Of, protected.Of, source) {
+			continue
+		}
+		if _, isChanged := a.changed[protected.Of]; isChanged {
+			a.warn(warnBypassed, protected, "%s gets HEAD %s, which servers treat like GET: add HEAD to methods",
+				describeWinner(winner.Of, protected.Of), r.Path)
+		} else {
+			a.warn(
+				warnBypassed,
+				winner,
+				"gets HEAD %s, which servers treat like GET, past %s: add HEAD to methods there",
+				r.Path,
 				describeProtected(winner.Of, protected.Of),
 			)
 		}

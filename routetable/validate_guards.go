@@ -14,7 +14,7 @@ import (
 // OpenGuards returns an error for each guard that does not hold because of a route of part that isChanged selects.
 // t is the table with part in it. warnings is the result of validating part.
 func (t *Table) OpenGuards(part *Spec, isChanged func(ID) bool, warnings Problems) Problems {
-	errs := t.guardWarnings(part, isChanged, warnings)
+	errs := t.guardWarnings(part, isChanged, warnings, func() {})
 	for i := range errs {
 		errs[i].Severity = Error
 		errs[i].Message += ". To accept the risk, add " + errs[i].Name + " to ignore_warnings"
@@ -23,13 +23,13 @@ func (t *Table) OpenGuards(part *Spec, isChanged func(ID) bool, warnings Problem
 }
 
 // guardWarnings returns the findings of OpenGuards as warnings.
-func (t *Table) guardWarnings(part *Spec, isChanged func(ID) bool, warnings Problems) (found Problems) {
+func (t *Table) guardWarnings(part *Spec, isChanged func(ID) bool, warnings Problems, yield func()) (found Problems) {
 	for _, w := range warnings {
 		if w.opensGuard && isChanged(ParseID(w.Object)) {
 			found = append(found, w)
 		}
 	}
-	return slices.Concat(found, t.shadowedGuards(part, isChanged), t.Bypassed(part, isChanged))
+	return slices.Concat(found, t.shadowedGuards(part, isChanged, yield), t.bypassed(part, isChanged, yield))
 }
 
 // AllOpenGuards returns the findings of OpenGuards for all routes of t, as warnings without a field. It calls yield
@@ -47,7 +47,7 @@ func (t *Table) AllOpenGuards(yield func()) Problems {
 			warnings = append(warnings, ValidateObject(r.Spec)...)
 		}
 	}
-	found := t.guardWarnings(all, everyObject, warnings)
+	found := t.guardWarnings(all, everyObject, warnings, yield)
 	for i := range found {
 		found[i].Path = ""
 	}
@@ -79,7 +79,7 @@ func (v *validator) anyAudience(r *Route) {
 
 // shadowedGuards warns if a route gets all requests of a protected match, and serves content without a guard of that
 // match. One of the two routes must be a route of part that isChanged selects.
-func (t *Table) shadowedGuards(part *Spec, isChanged func(ID) bool) (warnings Problems) {
+func (t *Table) shadowedGuards(part *Spec, isChanged func(ID) bool, yield func()) (warnings Problems) {
 	changed := t.changedRoutes(part, isChanged)
 	if len(changed) == 0 {
 		return nil
@@ -100,6 +100,7 @@ func (t *Table) shadowedGuards(part *Spec, isChanged func(ID) bool) (warnings Pr
 		if !r.hasGuards() || r.ignores(warnShadowed) {
 			continue
 		}
+		yield()
 		if r.TCP {
 			if rival := t.rivalOf(r); rival != nil {
 				report(r, rival, "", func() string { return rivalText(rival) })

@@ -40,7 +40,21 @@ func (h *host[R]) candidates(path []byte, yield func(*Match[R]) bool) bool {
 
 func yieldFitting[R any](matches []*Match[R], path []byte, yield func(*Match[R]) bool) bool {
 	for _, m := range matches {
-		if m.includesBytes(path) && !yield(m) {
+		if hasFoldedPrefix(path, m.folded) && m.includesBytes(path) && !yield(m) {
+			return false
+		}
+	}
+	return true
+}
+
+// hasFoldedPrefix reports whether the lower-case form of path begins with prefix. It rules out most patterns at a
+// fraction of the cost of running them.
+func hasFoldedPrefix(path []byte, prefix string) bool {
+	if len(path) < len(prefix) {
+		return false
+	}
+	for i := len(prefix) - 1; i >= 0; i-- { // the paths of a host tend to begin alike
+		if lowerASCII(path[i]) != prefix[i] {
 			return false
 		}
 	}
