@@ -35,10 +35,12 @@ func (r Survey) uncheckedGuards() []api.Finding {
 	if len(nodes) == 0 {
 		return nil
 	}
-	return []api.Finding{{
-		Code:  "guards_unchecked",
-		What:  "the guards of the newest routes are still being checked, so guard_open may be missing or outdated",
-		Nodes: nodes,
-		Next:  "meshgw doctor # again, in a minute",
-	}}
+	return []api.Finding{
+		{
+			Code:  "guards_unchecked",
+			What:  "the guards of the newest routes are still being checked, so guard_open may be missing or outdated: try again in a minute",
+			Nodes: nodes,
+			Next:  showHistory,
+		},
+	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // auditWait is how long the facts wait for an audit. The doctor waits only calls.Timeout for them.
-const auditWait = time.Second
+const auditWait = 500 * time.Millisecond
 
 // guardAudit keeps the open guards of the latest table, because finding them compares all routes. That can take seconds,
 // so it happens in a goroutine, which audits one table and ends. At most one runs at a time.
