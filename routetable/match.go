@@ -293,6 +293,9 @@ func (t *Table) protectedPathOnListener(r *Request, bare Request, rule *Compiled
 	isForwarded := ok && len(other.Targets) > 0 && !other.RewritesPath()
 	isGuarded := ok && (rule.missingGuard(other) != noGuard || rule.skipsLimitOf(other))
 	reachesUpstream := isForwarded && other.sharesUpstream(rule)
+	if ok && !isGuarded && !other.sharesUpstream(rule) && t.isGuardedAtUpstream(rule, &bare) {
+		return bare.Path, false
+	}
 	if !isGuarded && (reachesUpstream || !t.withholds(rule, r, &bare)) {
 		return nil, false
 	}
@@ -303,6 +306,19 @@ func (t *Table) protectedPathOnListener(r *Request, bare Request, rule *Compiled
 		return bare.Path, false
 	}
 	return bare.Path, other.Spec.EncodedSlashes == "keep" || !slashInParameter.Match(r.Path)
+}
+
+// isGuardedAtUpstream reports whether bare would meet a guard that rule lacks, if no route led it away from the upstream of
+// rule. A route that sends /admin/reports elsewhere does not make that path public at the upstream of /admin.
+func (t *Table) isGuardedAtUpstream(rule *CompiledRoute, bare *Request) bool {
+	request := bare.forMatch()
+	for m := range t.index.Candidates(request) {
+		refusesPath := m.Of.Spec.refusesAll() && m.Prefix() != 0
+		if (refusesPath || m.Of.sharesUpstream(rule)) && m.Admits(request) {
+			return rule.missingGuard(m.Of) != noGuard
+		}
+	}
+	return false
 }
 
 // withholds reports whether the table means to keep bare, the lenient reading of the request sent, from the upstream of

@@ -99,7 +99,7 @@ func TestCaseDoesNotHideAGuard(t *testing.T) {
 		},
 		{
 			openSite + keyedAdmin + "- {name: reports, upstream: other, match: [{path_prefix: /admin/reports}, {path_prefix: /cdn}]}", "http",
-			map[string]string{"/ADMIN/reports": "400", "/CDN": "site"},
+			map[string]string{"/ADMIN/reports": "400", "/CDN": "site", "/admin;x/reports": "400", "/admin/reports/1;x": "reports", "/cdn;x": "site"},
 		},
 		{"- {name: site, upstream: other}\n" + keyedAdmin, "http", map[string]string{"/ADMIN": "site"}},
 		{"- {name: site, upstream: app, allow: [10.0.0.0/8]}\n" + keyedAdmin, "http", map[string]string{"/ADMIN": "400"}},
@@ -194,11 +194,12 @@ func TestATableIsRefusedOrNoSpellingGetsPastItsGuard(t *testing.T) {
 			return draw("hosts", "", "hosts: [a.test], ", "hosts: [a.test, b.test], ") + draw("listeners", "", "", "listeners: [https], ")
 		}
 		place := drawPlace()
+		guardPlace := draw("place", place, place, drawPlace())
 		guard := draw("guard", "auth: [{api_key: {}}]", "allow: [10.0.0.0/8]", "deny: [192.0.2.0/24]")
 		match := draw("match", "path_prefix: /admin", "path_prefix: /Admin", "path_regex: '/admin(/.*)?'", "path_regex: '/[A-C]dmin(/.*)?'",
 			"path_regex: '/[a-c]dmin(/.*)?'", "path_regex: /a.min", "path: /admin", "path_prefix: /admin*", "path_regex: ^/admin")
 		routes := fmt.Sprintf("- {name: guard, %s%s%s, upstream: app, match: [{%s}]}\n",
-			draw("place", place, place, drawPlace()), draw("precedence", "", "precedence: 1, "), guard, match)
+			guardPlace, draw("precedence", "", "precedence: 1, "), guard, match)
 		routes += "- {name: site, " + place + draw("other guard", "", "auth: [{api_key: {header: x-other}}], ") + "upstream: app}\n"
 		routes += draw("rival", "", "",
 			"- {name: images, "+place+"upstream: app, match: [{path_regex: '/.*[.]png'}]}\n",
@@ -206,7 +207,7 @@ func TestATableIsRefusedOrNoSpellingGetsPastItsGuard(t *testing.T) {
 			"- {name: images, "+place+"upstream: app, match: [{path_regex: '/[A-Z]{5}'}]}\n",
 			"- {name: images, "+place+"upstream: app, match: [{path_regex: '/[A-Z][A-Z0-9]{2,9}(/[A-Z]+)?'}]}\n",
 			"- {name: reports, "+place+"upstream: other, match: [{path_prefix: /admin/users}]}\n",
-			"- {name: before, "+place+"upstream: app, match: [{"+match+"}]}\n")
+			"- {name: before, "+guardPlace+"upstream: app, match: [{"+match+"}]}\n")
 		routes += draw("redirect", "", "- {name: up, hosts: [a.test, b.test, c.test], precedence: 2, listeners: [http], redirect: {scheme: https}}\n")
 
 		file := decodeRoutes(t, routes)
