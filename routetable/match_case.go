@@ -198,7 +198,7 @@ func (t *Table) findFolded(
 		isBypassed := m.Of.hasGuards() && (m.Of.Spec.refusesAll() || rule.sharesUpstream(m.Of)) &&
 			lacksGuard(rule, m.Of)
 		if first == nil {
-			if !isBypassed && leavesGuardsInForce(written, folded.Path, sent, rule) {
+			if !isBypassed && leavesGuardsInForce(written, folded.Path, rule) {
 				if m.Of == rule {
 					ownPattern = cmp.Or(ownPattern, written)
 				}
@@ -222,9 +222,9 @@ func (t *Table) findFolded(
 
 // leavesGuardsInForce reports whether m wins a path in lower case without making that path public at the upstream of
 // rule. The pattern /items/[A-Z]+ does not open /items/export, and neither does a route to another upstream.
-func leavesGuardsInForce(m *match.Match[CompiledRoute], folded, sent []byte, rule *CompiledRoute) bool {
+func leavesGuardsInForce(m *match.Match[CompiledRoute], folded []byte, rule *CompiledRoute) bool {
 	if m.HasPattern() && m.Of.hasCapitals() && !m.Fits(folded) {
 		return true
 	}
-	return m.Of != rule && !rule.sharesUpstream(m.Of) && !m.Fits(sent)
+	return m.Of != rule && !rule.sharesUpstream(m.Of)
 }
