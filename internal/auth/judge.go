@@ -162,12 +162,10 @@ func caveatsOf(all map[string]json.RawMessage, isAnswer bool) *caveats {
 // lower case.
 func namesCredential(claim, value string, isAnswer bool) bool {
 	switch {
-	case claim == "tokenName" && value == "id_token": // PingAM and OpenAM
-		return false
-	case claim == "type",
-		claim == "tokenType",
-		claim == "tokenName": // also used for a user's type, a format or a label
-		return !slices.Contains([]string{"refresh", "refresh_token", "refresh-token", "refreshtoken"}, value)
+	case claim == "type", claim == "tokenType", claim == "tokenName":
+		// These claims can also hold a user's type, a format or a label, so an unknown value does not name a kind.
+		others := []string{"refresh", "refreshtoken", "idtoken", "resetpassword", "passwordreset", "verifyemail"}
+		return !slices.Contains(others, strings.ReplaceAll(strings.ReplaceAll(value, "_", ""), "-", ""))
 	case claim == "token_type" && isAnswer:
 		return value == "bearer" || value == "access_token"
 	case claim == "token_use" && isAnswer:
