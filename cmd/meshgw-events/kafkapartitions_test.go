@@ -275,19 +275,21 @@ func TestKafkaEventsOfARecreatedTopicAreNotTakenForDuplicates(t *testing.T) {
 	p.post("/publish/orders", "old", "Event-Key: a").want(t, 202, "")
 	must(admin.DeleteTopic(t.Context(), "orders"))
 	must(admin.CreateTopic(t.Context(), 4, 1, nil, "orders"))
-	p.post("/publish/orders", "first", "Event-Key: c")
-	poll.Within(t, patience, "the replica notices the new topic", func() error {
-		if p.post("/publish/orders", "probe", "Event-Key: a").status == 202 {
-			return errors.New("events are still accepted")
-		}
-		return nil
-	})
+	// The replica refuses only one event, which is the first if it has refreshed its metadata in the meantime.
+	if p.post("/publish/orders", "first", "Event-Key: c").status == 202 {
+		poll.Within(t, patience, "the replica notices the new topic", func() error {
+			if p.post("/publish/orders", "probe", "Event-Key: a").status == 202 {
+				return errors.New("events are still accepted")
+			}
+			return nil
+		})
+	}
 	stored := func() (n int64) {
 		must(admin.ListEndOffsets(t.Context(), "orders")).Each(func(o kadm.ListedOffset) { n += o.Offset })
 		return n
 	}
 	before := stored()
-	p.post("/publish/orders", "second", "Event-Key: c").want(t, 202, "")
+	p.publish("orders", "second", "Event-Key: c")
 	if stored() == before {
 		t.Error("an event got 202, and was not stored")
 	}
