@@ -92,7 +92,7 @@ func TestKafkaDocumentedPermissionsAreEnough(t *testing.T) {
 	login, s := []string{"--broker", url, "--broker-login", writeFile(t, "shop:secret")}, startService(t, rejectAll)
 	p := start(t, append(login, "--group", "shipping", "--deliver", "orders=http://"+s.address)...)
 	p.publish("orders", "bad")
-	p.post("/publish/others", "x").want(t, 403, "")
+	p.post("/publish/others", "x").want(t, 403, "Write permission for topic others")
 	poll.Within(t, patience, "it is dead", p.metric(`meshgw_events_dead_letters{topic="orders"} 1`))
 	s.answers(nil)
 	retry := func() error {

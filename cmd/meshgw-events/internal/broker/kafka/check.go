@@ -36,7 +36,7 @@ func (k *Kafka) check(ctx context.Context, topic string) error {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		// Kafka gives this answer for any name, so ask whether the topic exists before its name is remembered.
 		if _, err := k.describe(ctx, topic); err != nil {
-			return explain(err)
+			return explain(topic, err)
 		}
 		k.settings.WarnOnce(
 			"the settings of a topic are not checked",

@@ -225,14 +225,14 @@ func (k *Kafka) produce(ctx context.Context, kind producerKind, t *ticket, r *kg
 		k.retire(kind, client)
 		k.checks.Forget(r.Topic)
 	}
-	err = explain(err)
+	err = explain(r.Topic, err)
 	if errors.Is(err, broker.ErrAway) && !errors.Is(ctx.Err(), context.Canceled) {
 		k.log.warn("an event was not stored", "topic", r.Topic, "error", err)
 	}
 	return err
 }
 
-func explain(err error) error {
+func explain(topic string, err error) error {
 	switch {
 	case err == nil:
 		return nil
@@ -245,7 +245,7 @@ func explain(err error) error {
 		errors.Is(err, kerr.UnsupportedCompressionType):
 		return fmt.Errorf("%w: %w", broker.ErrRejected, err)
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return broker.ErrDenied
+		return fmt.Errorf("%w: the login needs the Write permission for topic %s", broker.ErrDenied, topic)
 	}
 	return broker.Classify(err)
 }
