@@ -161,7 +161,7 @@ func TestPrometheusAlertsAndDashboardAreOfARealMesh(t *testing.T) {
 		t.Fatal(err)
 	}
 	// One route that cannot be served, and one with a limit.
-	more := string(data) + "    limits: [few]\n  - name: held\n    match: [{path: /held}]\n    upstream: orders\n    auth: [{basic: {file: /nowhere}}]\n    allow_http: true\nlimits:\n  - {name: few, rate: 10000/s, key: [none]}\n"
+	more := string(data) + "    limits: [few]\n  - name: held\n    match: [{path_prefix: /held}]\n    upstream: orders\n    auth: [{basic: {file: /nowhere}}]\n    allow_http: true\nlimits:\n  - {name: few, rate: 10000/s, key: [none]}\n"
 	if err := os.WriteFile(file, []byte(more), 0o600); err != nil {
 		t.Fatal(err)
 	}
