@@ -70,6 +70,7 @@ func (c *compiler) compileCaseChecks(changed []*CompiledRoute) {
 	if !slices.ContainsFunc(c.rules, mayLackGuard) {
 		return
 	}
+	c.patternGuards = guardsByWord(c.rules)
 	byHost, wildcards := summarizeGuards(c.rules)
 	for _, r := range c.rules {
 		if !mayLackGuard(r) {
@@ -116,32 +117,39 @@ func foldedConditionsOf(routes []*CompiledRoute) iter.Seq[*match.Route[CompiledR
 }
 
 // CaseHidesGuard reports whether a request that has matched rule would get past a guard if its upstream ignored the
-// case of the path.
+// case of the path, or a final slash that decides whether a protected pattern matches.
 func (t *Table) CaseHidesGuard(r *Request, rule *CompiledRoute) bool {
 	hidden, _ := t.hiddenByCase(r, rule)
-	return hidden != nil
+	return hidden != nil || t.hiddenBySlash(r, rule) != nil
 }
 
 // ProtectedSpelling is like ProtectedPath, for a request whose path has no parts that servers ignore. If CaseHidesGuard
-// holds, it returns the path as the protected route spells it, or the path of r if that route has a pattern. Otherwise
-// it returns nil, and does not allocate.
+// holds, it returns the path as the protected route spells it, or the path of r if it differs from a pattern by case.
+// Otherwise it returns nil, and does not allocate.
 func (t *Table) ProtectedSpelling(r *Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
 	if t.caseChecks[rule.Index] == checkNoPaths {
 		return nil, false
 	}
-	hidden, isOnListener := t.hiddenByCase(r, rule)
-	if hidden == nil {
-		return nil, false
+	if hidden, isOnListener := t.hiddenByCase(r, rule); hidden != nil {
+		if path = hidden.Respell(r.Path); path == nil {
+			return r.Path, false
+		}
+		return path, isOnListener && t.canHandOver(r, path, rule, hidden.Of)
 	}
+	if other := t.hiddenBySlash(r, rule); other != nil {
+		path = withOtherEnding(r.Path)
+		return path, t.canHandOver(r, path, rule, other)
+	}
+	return nil, false
+}
+
+// canHandOver reports whether other would serve r under another path, without skipping a guard of rule.
+func (t *Table) canHandOver(r *Request, path []byte, rule, other *CompiledRoute) bool {
 	respelled := *r
-	respelled.Path = hidden.Respell(r.Path)
-	if respelled.Path == nil {
-		return r.Path, false
-	}
-	other := hidden.Of
+	respelled.Path = path
 	hit, _ := t.Match(&respelled)
-	isForwarded := isOnListener && hit.Rule == other && len(other.Targets) > 0 && !other.RewritesPath()
-	return respelled.Path, isForwarded && other.missingGuard(rule) == noGuard
+	isForwarded := hit.Rule == other && len(other.Targets) > 0 && !other.RewritesPath()
+	return isForwarded && other.missingGuard(rule) == noGuard
 }
 
 // foldedPaths has the buffers for paths in lower case.
@@ -195,8 +203,7 @@ func (t *Table) findFolded(
 			continue
 		}
 		winner = cmp.Or(winner, m.Of)
-		isBypassed := m.Of.hasGuards() && (m.Of.Spec.refusesAll() || rule.sharesUpstream(m.Of)) &&
-			lacksGuard(rule, m.Of)
+		isBypassed := rule.bypasses(m.Of)
 		if first == nil {
 			if !isBypassed && leavesGuardsInForce(written, folded.Path, rule) {
 				if m.Of == rule {
@@ -218,6 +225,11 @@ func (t *Table) findFolded(
 		}
 	}
 	return winner, hidden
+}
+
+// bypasses reports whether other keeps requests from the upstream of r, with a guard that r lacks.
+func (r *CompiledRoute) bypasses(other *CompiledRoute) bool {
+	return other.hasGuards() && (other.Spec.refusesAll() || r.sharesUpstream(other)) && lacksGuard(r, other)
 }
 
 // leavesGuardsInForce reports whether m wins a path in lower case without making that path public at the upstream of

@@ -101,6 +101,21 @@ func TestCaseDoesNotHideAGuard(t *testing.T) {
 			openSite + keyedAdmin + "- {name: reports, upstream: other, match: [{path_prefix: /admin/reports}, {path_prefix: /cdn}]}", "http",
 			map[string]string{"/ADMIN/reports": "400", "/CDN": "site", "/admin;x/reports": "400", "/admin/reports/1;x": "reports", "/cdn;x": "site"},
 		},
+		{openSite + "- {name: keys, respond: {status: 404}, match: [{path_regex: '/.*[.]pem'}]}", "http", map[string]string{
+			"/key.pem/": "400", "/KEY.PEM/": "400", "/key.pem/;x": "400", "/docs/": "site", "/": "site", "/key.pem": "keys",
+		}},
+		{openSite + guardFor("match: [{path_regex: '/admin/.*'}]"), "http", map[string]string{
+			"/admin": "guard", "/ADMIN": "400", "/admin;x": "400", "/admins": "site", "/blog/": "site",
+		}},
+		{openSite + guardFor(`match: [{path_regex: '/v[0-9]+/(admin|ops)/.*'}, {path_regex: '.*/\.git/.*'}]`), "http", map[string]string{
+			"/v1/ops": "guard", "/a/.git": "guard", "/ops": "site", "/v1": "site",
+		}},
+		{openSite + guardFor("match: [{path_regex: '/[^/]+/.*'}]"), "http", map[string]string{"/about": "site"}},
+		{openSite + guardFor("ignore_warnings: [trailing-slash], match: [{path_regex: '/users/.*'}]"), "http", map[string]string{"/users": "site"}},
+		{
+			openSite + guardFor("match: [{path_regex: '/users/.*'}]") + "- {name: list, upstream: app, match: [{path: /users}]}", "http",
+			map[string]string{"/users": "list"},
+		},
 		{"- {name: site, upstream: other}\n" + keyedAdmin, "http", map[string]string{"/ADMIN": "site"}},
 		{"- {name: site, upstream: app, allow: [10.0.0.0/8]}\n" + keyedAdmin, "http", map[string]string{"/ADMIN": "400"}},
 		{"- {name: site, upstream: app, auth: [{api_key: {}}]}\n" + keyedAdmin, "http", map[string]string{"/ADMIN": "site"}},
@@ -159,7 +174,7 @@ func TestIgnoringCaseDoesNotAllocate(t *testing.T) {
 	table := compile(t, decodeRoutes(t, openSite+keyedAdmin+
 		"- {name: shop, upstream: app, hosts: ['*.test'], match: [{path_prefix: /shop}]}\n"+
 		guardFor("match: [{path_regex: '/Users/[0-9]+'}]")).Spec)
-	for _, path := range []string{"/", "/Blog/ReadMe", "/SHOP/cart", "/admin/Users", "/Users/me"} {
+	for _, path := range []string{"/", "/Blog/ReadMe", "/SHOP/cart", "/admin/Users", "/Users/me", "/blog/", "/users"} {
 		r := requestOn("http", "a.test", path)
 		hit, _ := table.Match(&r)
 		if n := testing.AllocsPerRun(100, func() { table.ProtectedSpelling(&r, hit.Rule) }); n > 0 {

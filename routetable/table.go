@@ -37,7 +37,9 @@ type Table struct {
 
 	foldedIndex match.Index[CompiledRoute] // finds the route of a path in lower case, ignoring the case of the routes
 	caseChecks  []caseCheck                // by CompiledRoute.Index
-	hasLogins   bool
+
+	patternGuards map[string][]*CompiledRoute // as guardsByWord returns them
+	hasLogins     bool
 
 	hasHTTPSOnlyRules bool // without such rules, a request behind a proxy that ends TLS is matched only once
 }

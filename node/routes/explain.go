@@ -112,6 +112,9 @@ func applyLenientReading(table *routetable.Table, request *routetable.Request, s
 	case path == nil:
 		return ""
 	case canHandOver:
+		if bytes.Equal(bytes.TrimRight(path, "/"), bytes.TrimRight(request.Path, "/")) {
+			remark = "; a final slash is ignored, because the route is protected"
+		}
 		request.Path = path
 		return remark
 	case bytes.Equal(path, request.Path):

@@ -55,8 +55,8 @@ func hasSlash(ranges []rune) bool {
 	return false
 }
 
-// beginning returns, in lower case, the text with which every path that m matches begins.
-func (m *Match[R]) beginning() string {
+// Beginning returns, in lower case, the text with which every path that m matches begins.
+func (m *Match[R]) Beginning() string {
 	if m.regex != nil {
 		return m.folded
 	}

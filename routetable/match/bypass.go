@@ -92,7 +92,7 @@ func indexRivals[R any](open []*Route[R]) *rivalIndex[R] {
 		hasHosts := !slices.Equal(route.Hosts, []string{"*"})
 		for i := range route.Matches {
 			m := &route.Matches[i]
-			r := rival[R]{Match: m, hosts: route.Hosts, start: m.beginning()}
+			r := rival[R]{Match: m, hosts: route.Hosts, start: m.Beginning()}
 			if hasHosts {
 				x.withHosts = append(x.withHosts, r)
 			}
@@ -165,7 +165,7 @@ func (a *Audit[R]) bypassOf(rivals *rivalIndex[R], route *Route[R], protected *M
 // bypassByPattern looks for a regular expression that can get requests of a protected match of the same tier. A tie
 // counts, because any edit can reverse it.
 func (a *Audit[R]) bypassByPattern(list rivalList[R], protected *Match[R], host string) (b Bypass[R], found bool) {
-	start := protected.beginning()
+	start := protected.Beginning()
 	for group := range list.near(start) {
 		triedFirst, _ := group.split(func(r *rival[R]) bool { return compareSpecific(r.Match, protected) > 0 })
 		for i := range triedFirst {
@@ -192,7 +192,7 @@ func (a *Audit[R]) bypassByPattern(list rivalList[R], protected *Match[R], host 
 
 // bypassByHost looks for a match that can get requests of a protected match for a host that listed does not name.
 func (a *Audit[R]) bypassByHost(list rivalList[R], protected *Match[R], listed []string) (b Bypass[R], found bool) {
-	start := protected.beginning()
+	start := protected.Beginning()
 	for group := range list.near(start) {
 		for i := range group {
 			open := &group[i]

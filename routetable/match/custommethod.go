@@ -41,7 +41,7 @@ func indexWidened[R any](routes []*Route[R]) map[string]rivalList[R] {
 			if m.written == m.regex {
 				continue
 			}
-			r := rival[R]{Match: m, hosts: route.Hosts, start: m.beginning()}
+			r := rival[R]{Match: m, hosts: route.Hosts, start: m.Beginning()}
 			byHost["*"] = append(byHost["*"], r)
 			for _, host := range route.Hosts {
 				if host != "*" {
@@ -64,7 +64,7 @@ func (a *Audit[R]) customMethodsOf(
 	if strings.HasPrefix(host, "*") {
 		rivals = byHost["*"]
 	}
-	start := protected.beginning()
+	start := protected.Beginning()
 	for group := range rivals.near(start) {
 		for i := range group {
 			open := &group[i]

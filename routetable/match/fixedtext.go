@@ -33,7 +33,7 @@ func (r *rival[R]) namesPathsOf(protected *Match[R]) bool {
 		}
 		r.texts = fixedTexts(parsed)
 	}
-	start := protected.beginning()
+	start := protected.Beginning()
 	return !slices.ContainsFunc(r.texts, func(f fixedText) bool {
 		folded := strings.ToLower(f.text)
 		isNear := strings.HasPrefix(folded, start) || strings.HasPrefix(start, folded)

@@ -19,7 +19,7 @@ type Overlaps[R any] struct {
 // out the patterns that are deliberate exceptions, and yields the empty path if a search has no result.
 func (o *Overlaps[R]) Paths(protected *Match[R], host string, isWanted func(*R) bool) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		start := protected.beginning()
+		start := protected.Beginning()
 		for _, list := range o.listsFor(protected, host) {
 			for group := range list.near(start) {
 				for i := range group {
@@ -63,7 +63,7 @@ func (o *Overlaps[R]) indexByHost(wantsPatterns bool) map[string]rivalList[R] {
 				continue
 			}
 			for _, host := range route.Hosts {
-				byHost[host] = append(byHost[host], rival[R]{Match: m, start: m.beginning()})
+				byHost[host] = append(byHost[host], rival[R]{Match: m, start: m.Beginning()})
 			}
 		}
 	}
