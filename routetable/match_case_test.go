@@ -70,7 +70,7 @@ func TestCaseDoesNotHideAGuard(t *testing.T) {
 		}},
 		{openSite + guardFor("match: [{path_prefix: /Billing}, {path: /café}]"), "http", map[string]string{"/billing/1": "guard", "/CAF%C3%A9": "guard"}},
 		{openSite + guardFor("match: [{path_regex: '/users/[0-9]+/export'}, {path_regex: '/Ids/[^A-Z]+'}, {path_regex: '/[A-C]{2}'}]"), "http", map[string]string{
-			"/users/7/EXPORT": "400", "/USERS/7": "site", "/ids/abc": "400", "/ab": "400", "/xy": "site",
+			"/users/7/EXPORT": "400", "/users/7/export/": "guard", "/users/7/EXPORT/": "400", "/USERS/7": "site", "/ids/abc": "400", "/ab": "400", "/xy": "site",
 		}},
 		{openSite + keyedAdmin + "- {name: a-page, upstream: app, match: [{path_prefix: /ADMIN}]}", "http", map[string]string{"/ADMIN/1": "a-page", "/Admin": "admin"}},
 		{openSite + keyedAdmin + "- {name: z-page, upstream: app, match: [{path_prefix: /ADMIN}]}", "http", map[string]string{"/ADMIN/1": "z-page", "/Admin": "admin"}},

@@ -63,10 +63,11 @@ func (t *Table) hiddenBySlash(r *Request, rule *CompiledRoute) *CompiledRoute {
 		other.Listener = "https"
 		hidden = t.findPatternGuard(other, sent, rule)
 	}
-	// A route that rewrites the path guards other content than the upstream has at the path sent.
-	if hidden == nil || hidden.RewritesPath() || hidden.ignores(warnTrailingSlash) ||
-		!rule.overlooksSlash(sent, other.Path) {
+	if hidden == nil || hidden.ignores(warnTrailingSlash) || !rule.overlooksSlash(sent, other.Path) {
 		return nil
+	}
+	if hidden.RewritesPath() && !rule.RewritesPath() {
+		return nil // it guards other content than the upstream has at the path sent
 	}
 	return hidden
 }

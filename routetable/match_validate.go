@@ -253,8 +253,8 @@ func (r *CompiledRoute) servesMoreThan(other *CompiledRoute) bool {
 }
 
 // checkSlash warns if a protected match has an exact path, and a route without its guards forwards that path with a
-// final slash, or without it. The same goes for a slash after the pattern of a protected match that forwards requests.
-// Many servers ignore that slash, and PHP runs /setup.php for /setup.php/x.
+// final slash, or without it. Many servers ignore that slash, and PHP runs /setup.php for /setup.php/x. A pattern
+// needs the warning only for PHP, because hiddenBySlash covers its final slash.
 func (a *guardAudit) checkSlash(protected *match.Match[CompiledRoute]) {
 	written := writtenMatch(protected)
 	isPattern := protected.HasPattern() && len(protected.Of.Targets) > 0
@@ -268,7 +268,7 @@ func (a *guardAudit) checkSlash(protected *match.Match[CompiledRoute]) {
 	}
 	advice := "write path_prefix instead of path"
 	if isPattern {
-		if path == "" || hadSlash || protected.Fits([]byte(other)) {
+		if !strings.HasSuffix(path, ".php") || protected.Fits([]byte(other)) {
 			return
 		}
 		advice = "add (/.*)? to the end of the pattern"
