@@ -129,7 +129,6 @@ func TestTheProgramStartsWithABrokenFileAndKeepsWhatBreaksLater(t *testing.T) {
 	h.awaitLog("could not read --traefik-file")
 	for _, step := range []struct{ name, content string }{
 		{"repaired", "http: {middlewares: {office: {ipAllowList: {sourceRange: [127.0.0.0/8]}}}}"},
-		{"faulty", "http: {middlewares: {office: {ipAllowList: {sourceRange: ['{{ .X }}']}}}}"},
 		{"broken", "http: {"},
 	} {
 		writeTraefikFile(t, file, step.content)
@@ -137,6 +136,10 @@ func TestTheProgramStartsWithABrokenFileAndKeepsWhatBreaksLater(t *testing.T) {
 		h.await("http://"+step.name+".test/", step.name+"-1")
 		h.await("http://file.test/", "file-1")
 	}
+	// A faulty guard is not kept, because the edit may have taken access away.
+	writeTraefikFile(t, file, "http: {middlewares: {office: {ipAllowList: {sourceRange: ['{{ .X }}']}}}}")
+	h.await("http://file.test/", "503")
+	h.await("http://plain.test/", "plain-1")
 }
 
 func TestAnEditOfTraefiksFileAppliesWithoutAnEventOfDocker(t *testing.T) {
