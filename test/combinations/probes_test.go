@@ -52,8 +52,11 @@ func (p *probe) spellings() []string {
 	if !p.uses("regex") && !p.uses("rewrite-template") { // their patterns cover only what is below guardedPath
 		all = append(all, guardedPath+";jsessionid=1", guardedPath+"%0a")
 	}
-	capitals := strings.ToUpper(guardedPath)
-	return append(all, capitals+file, capitals+";x"+file, guardedPath+";x"+file, "/;x"+guardedPath+file)
+	if p.isProxied() && !p.uses("h2") { // only then do the guards protect the application of the neighbour
+		capitals := strings.ToUpper(guardedPath)
+		all = append(all, capitals+file, capitals+";x"+file)
+	}
+	return append(all, guardedPath+";x"+file, "/;x"+guardedPath+file)
 }
 
 func (p *probe) checkStrangers() {
