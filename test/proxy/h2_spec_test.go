@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/test/repo"
 )
 
 // excused are the cases of h2spec that a node does not pass, each explained in
@@ -46,7 +47,7 @@ func TestH2SpecFindsWhatIsKnown(t *testing.T) {
 	}
 	t.Parallel()
 	tool := filepath.Join(t.TempDir(), "h2spec")
-	build := exec.Command("go", "build", "-modfile=../tools.mod", "-o", tool, "github.com/summerwind/h2spec/cmd/h2spec")
+	build := exec.Command("go", "build", "-modfile="+repo.Path(t, "tools.mod"), "-o", tool, "github.com/summerwind/h2spec/cmd/h2spec")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build h2spec: %v\n%s", err, out)
 	}
