@@ -386,8 +386,8 @@ func (m *upgradeMesh) storeInvitation(name string) nodeCheck {
 func (m *upgradeMesh) storeIssuedCertificates(name string) nodeCheck {
 	m.apply(`
 routes:
-  - {name: %[1]s, hosts: [%[1]s.example], tls: auto, respond: {status: 200}}
-  - {name: %[1]s-customers, hosts: ["*.%[1]s.example"], tls: auto, tls_ask: %[2]q, respond: {status: 200}}`, name, startHostingApp(m.t).URL)
+  - {name: %[1]s, hosts: [%[1]s.example], match: [{path: /}], tls: auto, respond: {status: 200}}
+  - {name: %[1]s-customers, hosts: ["*.%[1]s.example"], match: [{path: /}], tls: auto, tls_ask: %[2]q, respond: {status: 200}}`, name, startHostingApp(m.t).URL)
 	const customers = 40 // two samples together need more than one file
 	hosts := []string{name + ".example"}
 	for i := range customers {
