@@ -32,12 +32,16 @@ const (
 
 var errMalformed = fmt.Errorf("statement: %w", crdt.ErrMalformed)
 
-// A Heading says what the counts of a ledger key mean. It is immutable, and a key has one for each set of terms under
-// which its requests were admitted.
+// A Heading says what the counts of a ledger key mean. It is immutable, and a key has one for each reset and each set
+// of terms under which its requests were admitted.
 type Heading struct {
 	billing.Terms
 
 	Key uint64
+
+	// Reset is the key's last reset when the terms were used, as in ledger.Slot. A heading has only the date of its
+	// first use, so nothing else shows which of the earlier terms were used again after a reset.
+	Reset int64
 
 	// Reconstructed means that the terms are those of a later time, because the admitting node has recorded none.
 	Reconstructed bool
@@ -80,6 +84,7 @@ func (h *Heading) fields() protofields.Message {
 		11: &h.Shadow,
 		12: &h.Reconstructed,
 		13: &h.Note,
+		14: &h.Reset,
 	}
 }
 

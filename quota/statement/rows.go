@@ -133,6 +133,9 @@ func (s *Sheet) appendRows(rows []Row, headings []datedHeading, resets []int64) 
 			known = headings[:max(1, end)]
 		}
 		row := summarize(known)
+		if own := headingsAfter(reset, known); len(own) > 0 {
+			row.Terms = summarize(own).Terms
+		}
 		row.Reset = reset
 		row.Used = s.Sums[row.Slot]
 		// The ID of a reset is its time.
@@ -142,6 +145,18 @@ func (s *Sheet) appendRows(rows []Row, headings []datedHeading, resets []int64) 
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// headingsAfter returns those of a key's sorted headings whose terms are known to have been used after a reset. A row
+// without such headings keeps the key's earlier terms, because it has no requests yet or their node has recorded none.
+func headingsAfter(reset int64, headings []datedHeading) (own []datedHeading) {
+	for i, h := range headings {
+		isOfRow := h.Reset == reset || (h.Reset < reset && h.since >= reset)
+		if isOfRow && (i == 0 || !h.Reconstructed) { // a later reconstruction yields, as in summarize
+			own = append(own, h)
+		}
+	}
+	return own
 }
 
 func compareStatements(a, b *Row) int {

@@ -27,6 +27,11 @@ func reconstructed(h statement.Heading) statement.Heading {
 	return h
 }
 
+func afterReset(reset int64, h statement.Heading) statement.Heading {
+	h.Reset = reset
+	return h
+}
+
 func TestRows(t *testing.T) {
 	account := statement.Account(new(heading(1, "", 0).Terms))
 	for name, c := range map[string]struct {
@@ -91,13 +96,30 @@ func TestAQuotaThatIsRaisedAfterAResetLeavesTheEarlierRowAlone(t *testing.T) {
 	s := statement.NewSheet(january)
 	s.Sums = map[ledger.Slot]int64{{Key: 1}: 15, {Key: 1, Reset: 2000}: 2}
 	s.Add(heading(1, "free", 10), 1000)
-	s.Add(heading(1, "basic", 50), 3000)
+	s.Add(afterReset(2000, heading(1, "basic", 50)), 3000)
 	var got []string
 	for _, r := range s.Bill().Rows {
 		got = append(got, fmt.Sprintf("%s %d/%d", r.Plan, r.Used, r.Quota))
 	}
-	if want := []string{"free 15/10", "free,basic 2/50"}; !slices.Equal(got, want) {
+	if want := []string{"free 15/10", "basic 2/50"}; !slices.Equal(got, want) {
 		t.Errorf("got the rows %q, want %q", got, want)
+	}
+}
+
+func TestALowerQuotaCreatesNoOverageOfRequestsWithoutRecordedTerms(t *testing.T) {
+	for name, headings := range map[string]map[statement.Heading]int64{
+		"the row has no heading": {heading(1, "free", 100): 1000, heading(1, "free", 60): 1500},
+		"the reset precedes the reconstruction": {
+			reconstructed(heading(1, "free", 100)):   3000,
+			afterReset(2000, heading(1, "free", 60)): 4000,
+		},
+	} {
+		s := statement.NewSheet(january)
+		s.Sums = map[ledger.Slot]int64{{Key: 1}: 15, {Key: 1, Reset: 2000}: 80}
+		s.Headings = headings
+		if row := s.Bill().Rows[1]; row.Used != 80 || row.Quota != 100 {
+			t.Errorf("%s: got %d/%d, want 80/100", name, row.Used, row.Quota)
+		}
 	}
 }
 
@@ -107,6 +129,7 @@ func randomSheet(r *rand.Rand) *statement.Sheet {
 	for range r.IntN(8) {
 		h := heading(1+r.Uint64N(3), fmt.Sprint("plan", r.IntN(2)), 1+r.Int64N(2))
 		h.Reconstructed = r.IntN(3) == 0
+		h.Reset = r.Int64N(2)
 		s.Add(h, r.Int64N(3))
 		s.Sums[ledger.Slot{Key: 1 + r.Uint64N(4), Reset: r.Int64N(2)}] = r.Int64N(5)
 		s.Extras[statement.Account(&h.Terms)] = ledger.Extra{Month: january, Amount: r.Int64N(3), Version: 1 + r.Int64N(2)}

@@ -16,7 +16,7 @@ func (s *schema) statements(t *testing.T) {
 		Tenant: "acme", TenantID: "1f", Limit: "calls", Plan: "pro", Cost: "llm_tokens",
 		From: 1, Until: 2, Quota: 100, Overage: 5, Shadow: true,
 	}
-	sheet.Add(statement.Heading{Terms: terms, Key: 3, Reconstructed: true, Note: "accepted"}, 4)
+	sheet.Add(statement.Heading{Terms: terms, Key: 3, Reset: 1, Reconstructed: true, Note: "accepted"}, 4)
 	sheet.Sums[ledger.Slot{Key: 3, Reset: 1}] = 70
 	sheet.Extras[3] = ledger.Extra{Amount: 5000, Version: 1}
 	sheet.Gap = "unknown"

@@ -159,6 +159,7 @@ func (b *Books) NoteReset(k quota.Key, id int64) {
 			return
 		}
 		b.seal(now) // the earlier requests belong to the earlier count
+		b.tally.noteAgain(k)
 		b.resetsMu.Lock()
 		defer b.resetsMu.Unlock()
 		b.resets[k] = id

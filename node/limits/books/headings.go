@@ -163,8 +163,13 @@ type namedKey struct {
 	quota   int64 // of that heading; zero for a note
 }
 
-// writeHeading adds a heading unless it exists, its month is closed, or there is no room. The caller holds mu.
+// writeHeading adds a heading unless it exists, its month is closed, or there is no room. It sets the Reset of a
+// heading whose terms are in force. The caller holds mu.
 func (b *Books) writeHeading(now time.Time, heading *statement.Heading) {
+	isInForce := heading.Note == "" && !heading.Reconstructed
+	if isInForce {
+		heading.Reset = b.resets[quota.Key(heading.Key)]
+	}
 	h := b.headings
 	value := heading.Encode()
 	entry := entryOf(heading.Key, value)
@@ -177,7 +182,7 @@ func (b *Books) writeHeading(now time.Time, heading *statement.Heading) {
 		b.hasNewHeadings = true
 	}
 	b.indexHeading(entry, heading)
-	if heading.Note == "" && !heading.Reconstructed {
+	if isInForce {
 		b.useHeading(entry, heading)
 	}
 }

@@ -87,6 +87,44 @@ func TestUnusedExtraCallsFollowATenantToItsNextRows(t *testing.T) {
 	wantRows(t, b, "acme pro 110/100+10", "acme max 130/100+30", "acme max 0/100+460")
 }
 
+func TestARowAfterAResetHasTheHighestOfItsOwnQuotas(t *testing.T) {
+	const reset = 0
+	for name, c := range map[string]struct {
+		quotas []int64 // one request is served under each
+		want   []string
+	}{
+		"lowered and used before the reset": {[]int64{100, 60, reset, 60}, []string{"2/100", "1/60"}},
+		"lowered and not used before it":    {[]int64{100, reset, 60}, []string{"1/100", "1/60"}},
+		"lowered after it":                  {[]int64{100, reset, 100, 60}, []string{"1/100", "2/100"}},
+		"raised again before it":            {[]int64{100, 60, 100, reset, 100}, []string{"3/100", "1/100"}},
+		"raised again after it":             {[]int64{100, 60, reset, 60, 100}, []string{"2/100", "2/100"}},
+		"lowered between two resets":        {[]int64{100, reset, 60, reset, 100}, []string{"1/100", "1/60", "1/100"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			now := noon
+			path := t.TempDir()
+			b := loadAt(t, path, &now)
+			terms := termsOf("acme")
+			for _, size := range c.quotas {
+				now = now.Add(time.Second)
+				if size == reset {
+					b.NoteReset(acme, now.UnixMilli())
+					continue
+				}
+				terms.Quota = size
+				serve(b, acme, terms, 1)
+			}
+			var want []string
+			for _, amounts := range c.want {
+				want = append(want, "acme "+terms.Plan+" "+amounts+"+0")
+			}
+			wantRows(t, b, want...)
+			must(t, b.save())
+			wantRows(t, loadAt(t, copyOf(t, path), &now), want...)
+		})
+	}
+}
+
 func TestRowsThatBeginWithinOneSealAreInTheOrderOfTheirRequests(t *testing.T) {
 	for _, keys := range [][2]quota.Key{{acme, acme ^ 1}, {acme ^ 1, acme}} {
 		now := noon

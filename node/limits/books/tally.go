@@ -76,6 +76,14 @@ func (b *Books) Note(k quota.Key, terms billing.Terms) {
 	s.newTerms = append(s.newTerms, datedHeading{statement.Heading{Terms: terms, Key: uint64(k)}, b.wallTime()})
 }
 
+// noteAgain makes the terms of a key's next request count as new, so that a new row gets a heading of its own.
+func (t *tally) noteAgain(k quota.Key) {
+	s := &t[k%tallyShards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.noted, k)
+}
+
 // takeTerms returns the headings for the terms that are new since the last call.
 func (t *tally) takeTerms() (headings []datedHeading) {
 	for i := range t {
