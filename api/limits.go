@@ -35,6 +35,8 @@ type LimitKey struct {
 
 	Used int64 `json:"used,omitzero"` // For a monthly quota or a limit with a cost, the part of the burst that is spent or reserved and has not refilled. With the scope `node`, it is the highest amount at any node.
 
+	Burst int64 `json:"burst,omitzero"` // For a monthly quota, how much this key may use in all, if its tenant's own quota or an extra amount makes that differ from the limit's burst.
+
 	Region string `json:"region,omitempty"` // For a limit with the scope `region`, the region that has this count. The key is listed once for each region.
 }
 

@@ -229,7 +229,8 @@ func printCostKeys(t io.Writer, l api.LimitUse) {
 	columns := newTable(&aligned)
 	printf(columns, "SUBJECT\tUSED\tLEFT\tHOME\tMODE\n")
 	for i, k := range l.Keys {
-		printf(columns, "%s\t%d\t%d\t%s\t%s\n", keySubject(k), k.Used, max(0, l.Burst-k.Used), orDash(k.Home), k.Mode)
+		left := max(0, cmp.Or(k.Burst, l.Burst)-k.Used)
+		printf(columns, "%s\t%d\t%d\t%s\t%s\n", keySubject(k), k.Used, left, orDash(k.Home), k.Mode)
 		l.Keys[i].Users = nil // the nodes have no leased rates to show
 	}
 	_ = columns.Flush() // a strings.Builder does not fail

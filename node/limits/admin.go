@@ -96,7 +96,7 @@ func describeLimit(r *routetable.CompiledLimit) api.Limit {
 // of that tenant, if it exists.
 func (a Admin) Use(ctx context.Context, key string, mesh bool) []api.LimitUse {
 	if !mesh {
-		return a.OwnUse(key)
+		return a.Limiter.withOwnBursts(a.OwnUse(key))
 	}
 	var sum Sum
 	answers, unanswered := calls.Decode[[]api.LimitUse](a.CallSupported(ctx, UseService, []byte(key)))
@@ -107,7 +107,7 @@ func (a Admin) Use(ctx context.Context, key string, mesh bool) []api.LimitUse {
 		}
 		sum.Add(answer.Node, answer.Value)
 	}
-	return sum.Limits(unanswered)
+	return a.Limiter.withOwnBursts(sum.Limits(unanswered))
 }
 
 // ShowDescriptors replaces the hashes of the descriptor values that the route table names with these values. Such a

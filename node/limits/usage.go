@@ -3,9 +3,11 @@ package limits
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/quota"
 )
 
 // maxShownKeys is how many keys of a limit are shown.
@@ -33,6 +35,24 @@ func (l *Limiter) Usage(all []api.Limit, asked string) []api.LimitUse {
 		used = append(used, use)
 	}
 	return used
+}
+
+// withOwnBursts sets the Burst of the keys that may use more or less than their monthly limit says. Every node knows
+// these amounts, so it also completes the keys that other nodes have listed.
+func (l *Limiter) withOwnBursts(uses []api.LimitUse) []api.LimitUse {
+	for _, use := range uses {
+		if !use.IsMonthly() {
+			continue
+		}
+		for i := range use.Keys {
+			key, err := strconv.ParseUint(use.Keys[i].Key, 16, 64)
+			burst := l.state.books.BurstOf(quota.Key(key), float64(use.Burst))
+			if err == nil && burst != float64(use.Burst) {
+				use.Keys[i].Burst = int64(burst)
+			}
+		}
+	}
+	return uses
 }
 
 // keysByLimit returns the keys that this node uses or is the home of, by the name of their limit.

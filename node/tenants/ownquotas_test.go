@@ -51,6 +51,29 @@ func TestAnOwnQuotaAndOverageContinueTheCount(t *testing.T) {
 	p.wantAmounts("acme", api.TenantQuota{Limit: 6, Remaining: 6})
 }
 
+func TestLimitsShowHasWhatIsLeftOfAnOwnQuotaAndOfExtraCalls(t *testing.T) {
+	t.Parallel()
+	p, _ := startBilling(t)
+	wantRow := func(command, row string) {
+		t.Helper()
+		var shown string
+		defer func() { t.Logf("%s has printed\n%s", command, shown) }()
+		poll.Until(t, command+" has the row "+row, func() bool {
+			shown = p.run("read", command)
+			return strings.Contains(strings.Join(strings.Fields(shown), " "), row)
+		})
+	}
+	key := p.signUp("acme", "free")
+	p.run("tenants", "tenant put acme --quota calls=60 --wait all")
+	p.wantPolicy(key, `"calls";q=60`)
+	p.wantPolicy(p.signUp("other", "free"), `"calls";q=3`)
+	wantRow("limits show tenant=acme", "tenant=acme 1 59 ")
+	wantRow("limits show calls", "tenant=acme 1 59 ")
+	wantRow("limits show tenant=other", "tenant=other 1 2 ")
+	p.run("tenants", "tenant extra other calls 10")
+	wantRow("limits show tenant=other", "tenant=other 1 12 ")
+}
+
 func TestAWrongOwnQuotaChangesNothing(t *testing.T) {
 	t.Parallel()
 	p, _ := startBilling(t)

@@ -67,13 +67,17 @@ func (b *Books) SetExtra(k quota.Key, terms billing.Terms, amount int64) error {
 // the map.
 func (b *Books) SetOwnBursts(byKey map[quota.Key]int64) { b.extras.ownBursts.Store(&byKey) }
 
-// LimitOf implements quota.Ledger.
-func (b *Books) LimitOf(k quota.Key, l *quota.Limit) *quota.Limit {
-	burst := l.Burst
+// BurstOf returns how much a key may use of a monthly limit with a burst, given its own quota and its extra amount.
+func (b *Books) BurstOf(k quota.Key, burst float64) float64 {
 	if own, ok := (*b.extras.ownBursts.Load())[k]; ok {
 		burst = float64(own)
 	}
-	burst += float64(b.Extra(k))
+	return burst + float64(b.Extra(k))
+}
+
+// LimitOf implements quota.Ledger.
+func (b *Books) LimitOf(k quota.Key, l *quota.Limit) *quota.Limit {
+	burst := b.BurstOf(k, l.Burst)
 	if burst == l.Burst {
 		return l
 	}
