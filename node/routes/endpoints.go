@@ -53,11 +53,16 @@ func movedUpstreams(p *replica.PreparedEdit) map[string]bool {
 	return moved
 }
 
-// endpointURLs returns the sorted URLs of an upstream, which is given as JSON.
-func endpointURLs(upstream []byte) (urls []string) {
+// endpointsIn returns the endpoints of an upstream, which is given as JSON.
+func endpointsIn(upstream []byte) []routetable.Endpoint {
 	var u routetable.Upstream
 	_ = json.Unmarshal(upstream, &u) // an upstream that cannot be read has no endpoints here
-	for _, e := range u.Endpoints {
+	return u.Endpoints
+}
+
+// endpointURLs returns the sorted URLs of an upstream, which is given as JSON.
+func endpointURLs(upstream []byte) (urls []string) {
+	for _, e := range endpointsIn(upstream) {
 		urls = append(urls, e.URL)
 	}
 	slices.Sort(urls)
