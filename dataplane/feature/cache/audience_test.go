@@ -94,8 +94,8 @@ func TestA304NarrowsTheAudienceButNeverWidensIt(t *testing.T) {
 	const minute, public = "Respond-With: " + oneMinute, "Confirm-With: Cache-Control: public, max-age=60"
 
 	g.expect("fwd=miss; stored", "/shorter", ann, minute, "Respond-With: Vary: Language, Cookie")
-	g.expect("fwd=miss; stored", "/longer", ann, minute)
-	g.expect("fwd=miss; stored", "/public", ann, minute)
+	g.expect("fwd=miss; stored", "/longer", minute)
+	g.expect("fwd=miss; stored", "/public", minute)
 	g.skip(time.Minute)
 
 	a := g.expect("fwd=stale; fwd-status=304", "/shorter", ann, "Confirm-With: Vary: language")

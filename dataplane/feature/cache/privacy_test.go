@@ -55,6 +55,43 @@ func TestDefaultTTLNeedsPerForRequestsWithCookies(t *testing.T) {
 	g.expect("fwd=miss", "/", "Cookie: session=1; session=2")
 }
 
+func TestALifetimeAloneDoesNotShareTheResponseToARequestWithCookies(t *testing.T) {
+	g := start(t, plain, func(w http.ResponseWriter, r *http.Request) { with(r.Header["Respond-With"]...)(w, r) })
+	const ann, bob = "Cookie: session=ann", "Cookie: session=bob"
+	for i, c := range []struct{ headers, forAnn, forOthers string }{
+		{oneMinute + "|Content-Type: text/html", "fwd=miss", "fwd=miss"},
+		{oneMinute + "|Content-Type: application/json", "fwd=miss", "fwd=miss"},
+		{oneMinute + "|Content-Type: image/png", "fwd=miss", "fwd=miss"},
+		{"Expires: Fri, 01 Jan 2100 00:00:00 GMT", "fwd=miss", "fwd=miss"},
+		{oneMinute + "|Vary: Cookie", "hit", "fwd=miss"},
+		{oneMinute + "|Vary: Cookie|Content-Type: text/javascript", "hit", "fwd=miss"},
+		{oneMinute + "|Content-Type: Text/CSS ; charset=utf-8", "hit", "hit"},
+		{oneMinute + "|Content-Type: application/javascript", "hit", "hit"},
+		{oneMinute + "|Content-Type: font/woff2", "hit", "hit"},
+		{"Cache-Control: public, max-age=60", "hit", "hit"},
+		{"Cache-Control: s-maxage=60", "hit", "hit"},
+	} {
+		var lines []string
+		for line := range strings.SplitSeq(c.headers, "|") {
+			lines = append(lines, "Respond-With: "+line)
+		}
+		path := fmt.Sprint("/", i)
+		g.expect("fwd=miss", path, append(lines, ann)...)
+		g.expect(c.forAnn, path, append(lines, ann)...)
+		g.expect(c.forOthers, path, append(lines, bob)...)
+		g.expect(c.forOthers, path, lines...)
+	}
+
+	g.expect("fwd=miss; stored", "/for-guests", "Respond-With: "+oneMinute)
+	g.expect("hit", "/for-guests", ann)
+}
+
+func TestAResponseThatNamesAFileForAProxyIsNotStored(t *testing.T) {
+	g := start(t, plain, with(oneMinute, "X-Accel-Redirect: /_protected/a.txt"))
+	g.expect("fwd=miss", "/")
+	g.expect("fwd=miss", "/")
+}
+
 func TestThePartsOfAnAuthenticatedGatherAreNotShared(t *testing.T) {
 	g := start(t, plain, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=60")
@@ -145,7 +182,7 @@ func TestNoUserGetsThePrivateResponseOfAnotherUser(t *testing.T) {
 			return slices.ContainsFunc(slices.Concat(directives, headers), func(s string) bool { return slices.Contains(words, s) })
 		}
 		// This is the service's permission, which is derived without the cache's code.
-		mayShare := (says("public", "s-maxage=60") || (strings.HasPrefix(credential, "Cookie") && says("max-age=60"))) &&
+		mayShare := says("public", "s-maxage=60") &&
 			!says("Private", `private="x"`, "no-store", "Set-Cookie: a=b", "Vary: *", varyByUser)
 
 		for range 8 {
