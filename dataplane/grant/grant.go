@@ -58,13 +58,14 @@ type Grant struct {
 	endsAt         time.Duration // after Registry.began; zero while the grant is valid
 }
 
-// End takes the grant out of its registry, if it is in one.
-func (g *Grant) End() {
+// End takes the grant out of its registry, if it is in one. It reports whether the registry has aborted the exchange.
+func (g *Grant) End() (wasAborted bool) {
 	s := g.shard
 	if s == nil {
-		return
+		return false
 	}
 	s.mu.Lock()
+	wasAborted = g.exchange == nil
 	if g.previous == nil {
 		s.first = g.next
 	} else {
@@ -75,6 +76,7 @@ func (g *Grant) End() {
 	}
 	s.mu.Unlock()
 	*g = Grant{}
+	return wasAborted
 }
 
 type shard struct {

@@ -39,6 +39,9 @@ func TestAnExchangeIsAbortedOnceWhenItsTermsHaveNotHeldForTheGrace(t *testing.T)
 		if got := streams[name].aborts; got != want {
 			t.Errorf("the stream %s was aborted %d times, want %d", name, got, want)
 		}
+		if got := streams[name].End(); got != (want > 0) {
+			t.Errorf("End of the stream %s reports an abort: %t, want %t", name, got, want > 0)
+		}
 	}
 }
 

@@ -34,7 +34,7 @@ type Record struct {
 	Attempts   []Attempt
 
 	Status     int           // 0 = no response was sent
-	Error      string        // error code of the gateway, as in x-meshgw-error, or client_gone
+	Error      string        // error code of the gateway, as in x-meshgw-error, or client_gone or access_ended
 	Detail     string        // the error in a sentence
 	GRPCStatus string        // for gRPC calls, such as UNAVAILABLE; empty = unknown, or no gRPC call
 	In, Out    int64         // bytes of the bodies

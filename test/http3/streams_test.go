@@ -124,6 +124,12 @@ func TestEveryKindOfStreamEndsWhenItsTenantLosesAccess(t *testing.T) {
 	_, err := n.Admin.RevokeTenantKey(t.Context(), "lost", api.TenantKeyRevocation{Name: "first"}, api.TenantOptions{})
 	check(t, err)
 	poll.Within(t, time.Minute, "only the other tenant has streams", func() error { return all.check(count, "kept") })
+	poll.NoError(t, "the log says why the streams were closed", func() error {
+		if got, want := strings.Count(n.Log(), `"error":"access_ended"`), 4*len(clients)+1; got != want {
+			return fmt.Errorf("got %d lines with access_ended, want %d", got, want)
+		}
+		return nil
+	})
 }
 
 // expectFailure sends a request, and fails the test if its response looks complete and successful.

@@ -40,7 +40,7 @@ func (rec *Recorder) Observe(x *exchange.Exchange, now time.Time, err error) {
 	latency := took - x.Attempt.Relayed
 	failed := hasFailed(x, err)
 	// Logs, traces and records also keep the errors that are no failures, such as rejections and maintenance.
-	isBroken := failed || err != nil || x.Result.IsServerError()
+	isBroken := failed || err != nil || x.Result.AccessEnded || x.Result.IsServerError()
 	hasError := isBroken || x.Result.Problem != nil
 	slow := latency >= rec.Selection.Slow
 	if rec.Selection.selects(hasError, slow) && (hasError || !isSkipped(x)) {
@@ -124,6 +124,9 @@ func isGatewayProbe(x *exchange.Exchange) bool {
 
 // errorName returns the error of a request as users see it; empty if there was none.
 func errorName(x *exchange.Exchange, err error) string {
+	if x.Result.AccessEnded { // the abort looks like a disconnect to the rest of the exchange
+		return accessEndedCode
+	}
 	if err == nil && x.Result.Problem == nil {
 		return ""
 	}
@@ -144,6 +147,10 @@ func errorName(x *exchange.Exchange, err error) string {
 // clientClosedCode is the error of a request whose client disconnected before the end of the
 // response.
 const clientClosedCode = "client_gone"
+
+// accessEndedCode is the error of a request that the node has closed after a logout, or because its tenant has lost
+// access.
+const accessEndedCode = "access_ended"
 
 // record fills in the record of a request for dataplane.Config.Requests and for tracing.
 func (rec *Recorder) record(x *exchange.Exchange, err error, took time.Duration) {
