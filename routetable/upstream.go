@@ -118,7 +118,7 @@ type UpstreamCredentials struct {
 }
 
 // TCPKeepAlive sets the keep-alive probes of a TCP upstream's connections: those to clients, to endpoints and between
-// gateways. An idle connection survives a network outage that is shorter than `interval` times one less than `probes`.
+// nodes. An idle connection survives a network outage that is shorter than `interval` times one less than `probes`.
 type TCPKeepAlive struct {
 	// How long a connection must be silent before the first probe is sent.
 	// Allowed: `1s` to `9h`.

@@ -13,7 +13,7 @@ func commonDifferences() []string {
 		"A client's Forwarded and X-Forwarded-* headers are dropped, and Services get Via",
 		"Proxy-Authorization and Upgrade: h2c are dropped, and headers with a dot in their names are passed on",
 		"A request without a body can get Content-Length: 0, for example with the method MOVE or PURGE",
-		"X-Accel-* headers of Services have no effect, and reach the client",
+		"X-Accel-* headers of Services have no effect, and a download with X-Accel-Redirect gets 502",
 		"Responses have X-Request-ID and X-Meshgw-* headers, and errors of the gateway have other bodies and headers",
 		"A host with the self-signed certificate and without tls gets no Strict-Transport-Security",
 		"Preflight responses, redirects that add a slash, and responses for unknown paths have no Strict-Transport-Security",

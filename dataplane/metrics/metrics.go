@@ -78,7 +78,7 @@ func New(region string, reg prometheus.Registerer) *Requests {
 		),
 		Forwarded: counters(
 			"meshgw_forwarded_requests_total",
-			"Requests forwarded to this node by gateways of another region.",
+			"Requests forwarded to this node by nodes of another region.",
 			"upstream", "from",
 		),
 		Shed: counters(

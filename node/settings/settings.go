@@ -626,7 +626,7 @@ func (d *draft) serveSettings() []Setting {
 			Key:    "limits.max_connections_per_client",
 			Value:  "N",
 			Absent: "no limit",
-			Help:   "maximum number of connections from one client address (for IPv6, one /64 network); trusted proxies, Envoys and gateways are not counted",
+			Help:   "maximum number of connections from one client address (for IPv6, one /64 network); trusted proxies, Envoys and other nodes are not counted",
 			Live:   true,
 			set:    number(&d.MaxConnsPerIP, 1, 1<<24),
 		},

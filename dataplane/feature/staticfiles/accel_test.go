@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -150,6 +151,38 @@ func TestASlowDownloadHoldsNoConnectionOfTheUpstream(t *testing.T) {
 	must(t, err)
 	if a := g.get(t, "/", namesFile); a.status != 200 || string(status) != "HTTP/1.1 200" {
 		t.Errorf("got %d beside a download with %s, want 200 for both", a.status, status)
+	}
+}
+
+func TestWithoutAccelRedirectOnlyATrustedProxyGetsTheHeader(t *testing.T) {
+	t.Parallel()
+	service := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Accel-Redirect", "/_protected/a.txt")
+		status, _ := strconv.Atoi(r.Header.Get("Status"))
+		w.WriteHeader(status)
+	})
+	cfg := proxytest.Config{Service: service, Routes: `
+upstreams: {name: app, endpoints: "${SERVICE}", max_connections: 1}
+routes:
+  - {name: a, upstream: app}
+  - {name: paged, match: {path: /paged}, upstream: app, error_pages: {on: ["502"], upstream: app}}`}
+	direct := startWith(t, cfg, t.TempDir())
+	cfg.Plane.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
+	behindProxy := startWith(t, cfg, t.TempDir())
+
+	for status, want := range map[int]int{200: 502, 204: 502, 403: 403} {
+		line := "Status: " + strconv.Itoa(status)
+		a := direct.get(t, "/", line)
+		if a.status != want || a.header["X-Accel-Redirect"] != nil || strings.Contains(a.body, "_protected") {
+			t.Errorf("for %d, a client got %+v, want %d without the path", status, a, want)
+		}
+		a = behindProxy.get(t, "/", line)
+		if a.status != status || a.header.Get("X-Accel-Redirect") != "/_protected/a.txt" {
+			t.Errorf("for %d, a trusted proxy got %+v, want the response with the header", status, a)
+		}
+	}
+	if a := direct.get(t, "/paged", "Status: 200"); a.status != 502 || a.header["X-Accel-Redirect"] != nil {
+		t.Errorf("with an error page that names a file too, a client got %+v, want 502 without the header", a)
 	}
 }
 

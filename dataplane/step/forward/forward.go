@@ -149,6 +149,9 @@ func (fw *Forwarder) acceptResponse(x *exchange.Exchange) bool {
 	if !reserveForResponse(x) {
 		return fw.rejectResponse(x)
 	}
+	if !fw.screenAccelRedirect(x) {
+		return false
+	}
 	fw.takeRemoteCookie(x)
 	return !fw.replaceWithErrorPage(x)
 }
