@@ -69,8 +69,10 @@ func newFleet(t *testing.T, wallTime time.Time, limits ...*quota.Limit) *fleet {
 	return f
 }
 
-// setClocks sets the first clock to wallTime, and the last clock to spread after that.
+// setClocks sets the first clock to wallTime, and the last clock to spread after that. It first lets the nodes finish
+// what is due, because a seal that has read the old time would make the next requests look hours old.
 func (f *fleet) setClocks(wallTime time.Time, spread time.Duration) {
+	synctest.Wait()
 	for i := range f.ahead {
 		f.ahead[i].Store(int64(time.Until(wallTime) + spread*time.Duration(i)/2))
 	}
