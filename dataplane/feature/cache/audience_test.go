@@ -94,8 +94,9 @@ func TestA304NarrowsTheAudienceButNeverWidensIt(t *testing.T) {
 	const minute, public = "Respond-With: " + oneMinute, "Confirm-With: Cache-Control: public, max-age=60"
 
 	g.expect("fwd=miss; stored", "/shorter", ann, minute, "Respond-With: Vary: Language, Cookie")
-	g.expect("fwd=miss; stored", "/longer", minute)
-	g.expect("fwd=miss; stored", "/public", minute)
+	const css, file = "Respond-With: Content-Type: text/css", "Respond-With: Last-Modified: Mon, 01 Jan 2024 00:00:00 GMT"
+	g.expect("fwd=miss; stored", "/longer", ann, minute, css, file)
+	g.expect("fwd=miss; stored", "/public", ann, minute, css, file)
 	g.skip(time.Minute)
 
 	a := g.expect("fwd=stale; fwd-status=304", "/shorter", ann, "Confirm-With: Vary: language")

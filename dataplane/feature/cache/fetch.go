@@ -209,7 +209,7 @@ func (t *fetch) begin(x *exchange.Exchange, requested time.Time) bool {
 // newEntry returns an entry without a body, or nil if the response must not be stored.
 func (t *fetch) newEntry(x *exchange.Exchange, status int, fields []message.Field, requested time.Time) *entry {
 	policy, storable := httpcache.Evaluate(status, fields, t.route.settings, requested, t.now)
-	if !storable || !policy.MayStore(t.privacy) {
+	if !storable || !policy.Admits(t.privacy) {
 		return nil
 	}
 	if x.Attempt.Private || hasSessionID(x, fields) {

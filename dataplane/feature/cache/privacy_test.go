@@ -58,16 +58,18 @@ func TestDefaultTTLNeedsPerForRequestsWithCookies(t *testing.T) {
 func TestALifetimeAloneDoesNotShareTheResponseToARequestWithCookies(t *testing.T) {
 	g := start(t, plain, func(w http.ResponseWriter, r *http.Request) { with(r.Header["Respond-With"]...)(w, r) })
 	const ann, bob = "Cookie: session=ann", "Cookie: session=bob"
+	const file = oneMinute + "|Last-Modified: Mon, 01 Jan 2024 00:00:00 GMT"
 	for i, c := range []struct{ headers, forAnn, forOthers string }{
 		{oneMinute + "|Content-Type: text/html", "fwd=miss", "fwd=miss"},
 		{oneMinute + "|Content-Type: application/json", "fwd=miss", "fwd=miss"},
-		{oneMinute + "|Content-Type: image/png", "fwd=miss", "fwd=miss"},
+		{oneMinute + `|Content-Type: text/javascript|ETag: "1"`, "fwd=miss", "fwd=miss"},
+		{file + "|Content-Type: image/png", "fwd=miss", "fwd=miss"},
 		{"Expires: Fri, 01 Jan 2100 00:00:00 GMT", "fwd=miss", "fwd=miss"},
 		{oneMinute + "|Vary: Cookie", "hit", "fwd=miss"},
-		{oneMinute + "|Vary: Cookie|Content-Type: text/javascript", "hit", "fwd=miss"},
-		{oneMinute + "|Content-Type: Text/CSS ; charset=utf-8", "hit", "hit"},
-		{oneMinute + "|Content-Type: application/javascript", "hit", "hit"},
-		{oneMinute + "|Content-Type: font/woff2", "hit", "hit"},
+		{file + "|Vary: Cookie|Content-Type: text/javascript", "hit", "fwd=miss"},
+		{file + "|Content-Type: Text/CSS ; charset=utf-8", "hit", "hit"},
+		{file + "|Content-Type: application/javascript", "hit", "hit"},
+		{file + "|Content-Type: font/woff2", "hit", "hit"},
 		{"Cache-Control: public, max-age=60", "hit", "hit"},
 		{"Cache-Control: s-maxage=60", "hit", "hit"},
 	} {
@@ -81,9 +83,18 @@ func TestALifetimeAloneDoesNotShareTheResponseToARequestWithCookies(t *testing.T
 		g.expect(c.forOthers, path, append(lines, bob)...)
 		g.expect(c.forOthers, path, lines...)
 	}
+}
 
-	g.expect("fwd=miss; stored", "/for-guests", "Respond-With: "+oneMinute)
-	g.expect("hit", "/for-guests", ann)
+func TestARequestWithCookiesNeitherGetsNorEvictsThePageOfAGuest(t *testing.T) {
+	g := start(t, plain, with("Cache-Control: max-age=60, stale-while-revalidate=60"))
+	const ann = "Cookie: session=ann"
+	g.expect("fwd=miss; stored", "/")
+	g.expect("fwd=miss", "/", ann)
+	g.expect("fwd=miss", "/", ann, "Cache-Control: no-cache")
+	g.expect("hit", "/")
+	g.skip(90 * time.Second)
+	g.expect("fwd=miss", "/", ann)
+	g.expect("hit", "/")
 }
 
 func TestAResponseThatNamesAFileForAProxyIsNotStored(t *testing.T) {

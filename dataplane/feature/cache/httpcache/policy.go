@@ -35,14 +35,13 @@ const (
 
 // Policy says how a stored response may be used.
 type Policy struct {
-	// Audience is the highest privacy of the requests that may get the response from the cache.
+	// Audience is the highest privacy of the requests that may store the response or get it from the cache.
 	Audience Privacy
 	// Vary has the lower-case names of the request headers that select the response.
 	Vary []string
 	// HasOwnLifetime means that the upstream, and not Settings.DefaultTTL, has made the response fresh for a while.
 	HasOwnLifetime bool
 
-	mayBePersonal        bool // the response must not be stored if its request had cookies
 	received             time.Time
 	initialAge, lifetime time.Duration
 	whileRevalidating    time.Duration // how long the response may be used after its lifetime
@@ -50,7 +49,7 @@ type Policy struct {
 }
 
 // Evaluate decides whether a response to GET may be stored, and returns its policy. The request was sent at
-// requested, and the response headers arrived at received. The caller has to check MayStore too.
+// requested, and the response headers arrived at received. The caller has to check Policy.Admits too.
 func Evaluate(status int, fields []message.Field, s Settings, requested, received time.Time) (p Policy, storable bool) {
 	d := fieldvalue.ParseDirectives(fields, "cache-control")
 	d.NoCache = fieldvalue.Mentions(fields, "cache-control", "no-cache")
@@ -79,8 +78,7 @@ func Evaluate(status int, fields []message.Field, s Settings, requested, receive
 		return p, false
 	}
 	p.HasOwnLifetime = explicit && p.lifetime > 0
-	p.Audience = p.audience(&d)
-	p.mayBePersonal = p.Audience == WithCookies && !slices.Contains(p.Vary, "cookie") && !isAsset(fields)
+	p.Audience = p.audience(&d, fields)
 	if mayBeStale(&d) {
 		p.whileRevalidating = d.StaleWhileRevalidate.Duration
 		p.onError = d.StaleIfError.Duration
@@ -99,15 +97,16 @@ func Evaluate(status int, fields []message.Field, s Settings, requested, receive
 //   - must-revalidate does not make an authenticated response public, because frameworks add it to personal pages.
 //   - public has no effect if the response may never be used without asking the upstream. Express, for example,
 //     sends "public, max-age=0" with every file, including the files of one user.
-//   - A request with cookies gets a stored response only if the response is public or has its own lifetime.
-func (p *Policy) audience(d *fieldvalue.Directives) Privacy {
+//   - A lifetime alone is not enough for a request with cookies, because services send max-age with personal pages
+//     too. Such a request must neither store its page for others, nor get the page of a guest.
+func (p *Policy) audience(d *fieldvalue.Directives, fields []message.Field) Privacy {
 	allowsStale := mayBeStale(d) && d.StaleWhileRevalidate.Duration+d.StaleIfError.Duration > 0
 	switch {
 	case p.lifetime == 0 && !allowsStale:
 		return Anonymous
 	case d.Public, d.SharedMaxAge.Duration > 0:
 		return Authenticated
-	case p.HasOwnLifetime:
+	case p.HasOwnLifetime && (slices.Contains(p.Vary, "cookie") || isAsset(fields)):
 		return WithCookies
 	}
 	return Anonymous
@@ -122,14 +121,8 @@ func mayBeStale(d *fieldvalue.Directives) bool {
 // the service has looked at the user, so it cannot declare that the stored body is fit for other users.
 func (p *Policy) Narrow(stored *Policy) { p.Audience = min(p.Audience, stored.Audience) }
 
-// Admits reports whether a request may get the response from the cache.
+// Admits reports whether a request may store the response, or get it from the cache.
 func (p *Policy) Admits(request Privacy) bool { return request <= p.Audience }
-
-// MayStore reports whether the response may be stored for other clients, given the request that has fetched it. A
-// lifetime alone is not enough if that request had cookies, because services send max-age with personal pages too.
-func (p *Policy) MayStore(request Privacy) bool {
-	return p.Admits(request) && (request == Anonymous || !p.mayBePersonal)
-}
 
 // Age returns the age of the response (RFC 9111, section 4.2.3).
 func (p *Policy) Age(now time.Time) time.Duration { return p.initialAge + max(0, now.Sub(p.received)) }
@@ -238,15 +231,17 @@ func isEventStream(fields []message.Field) bool {
 	return message.HasPrefixFold(media, "text/event-stream")
 }
 
-// isAsset reports whether a response is a style sheet, a script or a font. Browsers request these files with cookies,
-// and servers rarely mark them as public. A service cannot keep a user's secrets in a style sheet or a script anyway,
-// because any other site may embed it. Images are left out, since they are often private uploads.
+// isAsset reports whether a response is a file with a style sheet, a script or a font. Browsers request these files
+// with cookies, and servers rarely mark them as public. Last-Modified distinguishes a file from a script that is
+// generated for one user; an ETag does not, because frameworks add it to any response. Images are left out, since they
+// are often private uploads.
 func isAsset(fields []message.Field) bool {
 	contentType, _ := message.Find(fields, message.ContentType)
 	mediaType, _ := message.CutByte(contentType, ';')
 	isNamed := func(name string) bool { return message.EqualFold(bytes.TrimSpace(mediaType), name) }
 	names := [...]string{"text/css", "text/javascript", "application/javascript", "application/x-javascript"}
-	return slices.ContainsFunc(names[:], isNamed) || message.HasPrefixFold(mediaType, "font/")
+	hasType := slices.ContainsFunc(names[:], isNamed) || message.HasPrefixFold(mediaType, "font/")
+	return hasType && has(fields, "last-modified")
 }
 
 // isStorableStatus excludes the statuses that answer a header or the rate of one client's requests.
