@@ -164,6 +164,8 @@ func (o *operator) beforeTwoKills() {
 		m.crash()
 		o.restartAndProbe(m)
 	}
+	o.calmDown()
+	time.Sleep(65 * time.Second) // a third death so soon would make the node give the change up for good
 }
 
 func (o *operator) restartAndProbe(m *machine) {
@@ -350,7 +352,9 @@ func (o *operator) meddle(m *machine) {
 	case "rollback":
 		_, err = client.Rollback(ctx, version, api.ApplyOptions{})
 	case "undo":
-		_, err = client.Undo(ctx, version, api.ApplyOptions{})
+		if !strings.HasPrefix(version, "1@") { // undoing the first version would delete the route
+			_, err = client.Undo(ctx, version, api.ApplyOptions{})
+		}
 	case "edit":
 		err = o.edit(m, api.ApplyOptions{Now: true}, reprioritize)
 	case "canary":
