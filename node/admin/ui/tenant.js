@@ -72,8 +72,12 @@ const isRejection = (r) => Boolean(r.error) && (r.status === unavailable || (r.s
 function requestsOf(tenant, lists) {
   const all = new Map(lists.flatMap((list) => list.requests ?? []).map((r) => [requestKey(r), r]));
   const since = tenant.created ? Date.parse(tenant.created) : 0;
-  return [...all.values()].filter((r) => Date.parse(r.time) >= since).sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
+  return [...all.values()].filter((r) => Date.parse(r.time) >= since).sort(newestFirst);
 }
+
+// Date.parse keeps only milliseconds, and a quick client sends several requests in one.
+const fractionOf = (r) => Number(/\.\d+/.exec(r.time)?.[0] ?? 0);
+const newestFirst = (a, b) => Date.parse(b.time) - Date.parse(a.time) || fractionOf(b) - fractionOf(a);
 
 const ago = (r) => `${lasting(Date.now() - Date.parse(r.time))} ago`;
 
