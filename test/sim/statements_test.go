@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -275,6 +276,41 @@ func (b *business) checkRequests(m *machine, rows map[statementName][]api.Tenant
 			b.log.fail("%s bills the request %v %d times: %+v", m.name, s, billed[s], rows[s.statementName])
 		}
 	}
+}
+
+func TestARowAfterAResetAtAnotherNodeHasOnlyItsOwnQuota(t *testing.T) {
+	bubble(t, scenario{seed: 1, nodes: 3, intactDisks: true, hasOwnRoutes: true}, func(w *world) {
+		b := &business{world: w, r: rand.New(rand.NewPCG(1, 0)), keys: map[string][]string{}}
+		b.first = billing.MonthAt(w.wallTime())
+		w.applyEverywhere(billedRoutes)
+		b.signUp(w.machines[0], "acme")
+		serveAt := func(m *machine) {
+			time.Sleep(auditLag)
+			if status := m.statusFor("/", b.keys["acme"][0]); status != http.StatusOK {
+				w.log.fail("%s answers %d", m.name, status)
+			}
+			time.Sleep(auditLag)
+		}
+		serveAt(w.machines[0])
+		w.applyEverywhere(strings.Replace(billedRoutes, "100/month", "60/month", 1))
+		serveAt(w.machines[2])
+		reset := api.TenantQuotaReset{Limit: "calls"}
+		if _, err := w.machines[1].process.client.ResetTenantQuota(w.t.Context(), "acme", reset); err != nil {
+			w.log.fail("reset: %v", err)
+		}
+		serveAt(w.machines[2])
+		for _, m := range w.machines {
+			var got []string
+			for _, rows := range b.rowsAt(m) {
+				for _, row := range rows {
+					got = append(got, fmt.Sprint(row.Used, "/", row.Limit))
+				}
+			}
+			if want := []string{"2/100", "1/60"}; !slices.Equal(got, want) {
+				w.log.fail("%s has the rows %q, want %q", m.name, got, want)
+			}
+		}
+	})
 }
 
 func TestWhatOlderNodesWouldIgnoreIsRefusedUntilTheLastUpgrade(t *testing.T) {
