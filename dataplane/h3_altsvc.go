@@ -39,7 +39,7 @@ func (a *altServices) announce(x *exchange.Exchange, r *exchange.Response) {
 		value = append(value[:0], `h3=":`...)
 		value = append(strconv.AppendInt(value, int64(port), 10), altSvcLifetime...)
 	}
-	r.Fields = slices.DeleteFunc(r.Fields, func(f message.Field) bool { return message.EqualFold(f.Name, altSvc) })
+	r.Fields = message.DeleteNamed(r.Fields, altSvc)
 	r.Fields = message.Append(r.Fields, altSvc, value)
 }
 

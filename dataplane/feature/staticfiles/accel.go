@@ -13,8 +13,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 
-const accelHeader = "x-accel-redirect"
-
 // accel is the filter of a route with accel_redirect.
 type accel struct {
 	locations []*location    // the longest prefix comes first
@@ -81,15 +79,12 @@ func (d *download) Response(x *exchange.Exchange) *feature.Response {
 		return nil
 	}
 	from := &x.Attempt.Response
-	value, count := message.Named(from.Fields, accelHeader)
+	value, count := message.Named(from.Fields, message.AccelRedirect)
 	if count == 0 {
 		return nil
 	}
 	if from.Status/100 != 2 {
-		from.Fields = slices.DeleteFunc(
-			from.Fields,
-			func(f message.Field) bool { return message.EqualFold(f.Name, accelHeader) },
-		)
+		from.Fields = message.DeleteNamed(from.Fields, message.AccelRedirect)
 		return nil
 	}
 	target, _, _ := strings.Cut(string(value), "?")

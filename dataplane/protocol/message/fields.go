@@ -111,6 +111,9 @@ func Find(fields []Field, id ID) (value []byte, count int) {
 	return value, count
 }
 
+// AccelRedirect is the name of the field in which a service names a file for its proxy to send.
+const AccelRedirect = "x-accel-redirect"
+
 // Named returns the value of the first field called name, which is in lower case, and how many there
 // are.
 func Named(fields []Field, name string) (value []byte, count int) {
@@ -123,6 +126,11 @@ func Named(fields []Field, name string) (value []byte, count int) {
 		}
 	}
 	return value, count
+}
+
+// DeleteNamed removes the fields called name, which is in lower case.
+func DeleteNamed(fields []Field, name string) []Field {
+	return slices.DeleteFunc(fields, func(f Field) bool { return EqualFold(f.Name, name) })
 }
 
 // Append appends a field with the given name and value.

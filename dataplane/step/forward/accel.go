@@ -1,14 +1,10 @@
 package forward
 
 import (
-	"slices"
-
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 )
-
-const accelHeader = "x-accel-redirect"
 
 // screenAccelRedirect keeps X-Accel-Redirect from a client, and reports whether the response may be sent. The header
 // has an internal path, and a successful response with it lacks the file that the client has asked for.
@@ -17,7 +13,7 @@ const accelHeader = "x-accel-redirect"
 // request, or a trusted proxy such as nginx.
 func (fw *Forwarder) screenAccelRedirect(x *exchange.Exchange) bool {
 	r := &x.Attempt.Response
-	if _, count := message.Named(r.Fields, accelHeader); count == 0 {
+	if _, count := message.Named(r.Fields, message.AccelRedirect); count == 0 {
 		return true
 	}
 	spec := x.Route.Spec // nil in the request for an error page
@@ -25,8 +21,7 @@ func (fw *Forwarder) screenAccelRedirect(x *exchange.Exchange) bool {
 		return true
 	}
 	if r.Status/100 != 2 {
-		isAccel := func(f message.Field) bool { return message.EqualFold(f.Name, accelHeader) }
-		r.Fields = slices.DeleteFunc(r.Fields, isAccel)
+		r.Fields = message.DeleteNamed(r.Fields, message.AccelRedirect)
 		return true
 	}
 	fw.discardResponse(x)

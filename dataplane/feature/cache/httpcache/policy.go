@@ -56,7 +56,7 @@ func Evaluate(status int, fields []message.Field, s Settings, requested, receive
 	if !isStorableStatus(status, d.MustUnderstand) ||
 		mentionsPrivacy(fields) ||
 		has(fields, "set-cookie", "set-cookie2") ||
-		has(fields, "x-accel-redirect") || // it is meant for a proxy, and a hit could go to any client
+		has(fields, message.AccelRedirect) || // it is meant for a proxy, and a hit could go to any client
 		isEventStream(fields) {
 		return p, false
 	}
