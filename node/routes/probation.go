@@ -171,9 +171,9 @@ func (p *probation) setProven(proven, inService replica.Checkpoint) {
 	p.record.Proven = proven.Changesets()
 	p.replaced = 0
 	p.record.New = inService.WritesSince(p.record.Proven).String()
+	p.record.IsSecondTry = false
 	if proven == inService {
 		p.record.Deaths = 0
-		p.record.IsSecondTry = false
 		p.record.Phase = phaseServed
 	}
 	p.save()

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -201,6 +202,47 @@ func TestATableThatServedForAMinuteIsNotBlamed(t *testing.T) {
 		n.start("panic: of something else")
 		n.serves("r=better")
 	}
+}
+
+// onSecondTry returns a node that was killed twice with "r=new", and has just taken that table up again by itself.
+func onSecondTry(t *testing.T) *mortalNode {
+	t.Helper()
+	n := newMortalNode(t)
+	n.apply("r=old")
+	n.serveFor(provenAfter)
+	n.apply("r=new")
+	for range 2 {
+		n.serveFor(time.Second)
+		n.start("")
+	}
+	n.serves("r=old")
+	n.serveFor(retryAfter)
+	n.retryIfDue()
+	n.serves("r=new")
+	return n
+}
+
+func TestOneKillEndsTheSecondTry(t *testing.T) {
+	t.Parallel()
+	n := onSecondTry(t)
+	n.serveFor(provenAfter / 2)
+	n.start("")
+	n.serveFor(retryAfter)
+	n.retryIfDue()
+	n.serves("r=old")
+}
+
+func TestTheSecondTrySucceedsWhileEditsKeepArriving(t *testing.T) {
+	t.Parallel()
+	n := onSecondTry(t)
+	for i := range 3 * maxReplaced {
+		n.apply("s=edit" + strconv.Itoa(i))
+		n.serveFor(provenAfter / 4)
+	}
+	n.apply("s=last")
+	n.serveFor(time.Second)
+	n.start("") // one kill proves nothing
+	n.serves("r=new s=last")
 }
 
 // fetch merges what this node lacks of another node's table.
