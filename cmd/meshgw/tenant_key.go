@@ -20,8 +20,9 @@ func tenantKeyCommand() *cobra.Command {
 
 func tenantKeyCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "create TENANT",
-		Short: "Create an API key and print it",
+		Use:        "create TENANT",
+		SuggestFor: []string{"add", "new"},
+		Short:      "Create an API key and print it",
 		Long: `Standard output has only the new key. The mesh stores its hash, so the key cannot be
 shown again. With --sha256, the tenant gets an existing key, and no key is printed.`,
 		Example: `  meshgw tenant key create acme --name ci
@@ -107,8 +108,9 @@ func selectedKeyName(args []string, sha256 string) (name string, err error) {
 
 func tenantKeyRevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "revoke TENANT [KEY_NAME]",
-		Short: "Revoke an API key",
+		Use:        "revoke TENANT [KEY_NAME]",
+		SuggestFor: []string{"remove", "delete"},
+		Short:      "Revoke an API key",
 		Long: `Requests with the key get 401 as soon as a node knows the revocation. For 90 days,
 neither an import nor 'key create --sha256' can add the key again.`,
 		Example: "  meshgw tenant key revoke acme ci\n  meshgw tenant key revoke acme ci --wait all",

@@ -10,25 +10,28 @@ import (
 	"github.com/meshgw/meshgw/internal/text/textfile"
 )
 
-// unknownCommand returns the error for a subcommand that cmd does not have, with the one that was
-// probably meant: one with a similar name, or one of this name in another group.
+// unknownCommand returns the error for a subcommand that cmd does not have, with the one that was probably meant.
 func unknownCommand(cmd *cobra.Command, name string) error {
-	cmd.SuggestionsMinimumDistance = 2
-	meant := ""
-	if near := cmd.SuggestionsFor(name); len(near) > 0 {
-		meant = near[0]
+	if meant := meantCommand(cmd, name); meant != "" {
+		return fmt.Errorf("unknown command %q for %q, did you mean %q?", name, cmd.CommandPath(), meant)
 	}
-	for _, group := range cmd.Root().Commands() {
+	return fmt.Errorf("unknown command %q for %q", name, cmd.CommandPath())
+}
+
+// meantCommand returns a command of this name in a group below cmd, or else a subcommand with a similar name, or "".
+func meantCommand(cmd *cobra.Command, name string) string {
+	for _, group := range cmd.Commands() {
 		for _, sub := range group.Commands() {
-			if sub.Name() == name && meant == "" {
-				meant = sub.CommandPath()
+			if sub.Name() == name {
+				return sub.CommandPath()
 			}
 		}
 	}
-	if meant == "" {
-		return fmt.Errorf("unknown command %q for %q", name, cmd.CommandPath())
+	cmd.SuggestionsMinimumDistance = 2
+	if near := cmd.SuggestionsFor(name); len(near) > 0 {
+		return near[0]
 	}
-	return fmt.Errorf("unknown command %q for %q, did you mean %q?", name, cmd.CommandPath(), meant)
+	return ""
 }
 
 // unknownFlag adds the flag that was probably meant to an error about one that cmd does not have.
