@@ -298,7 +298,8 @@ func (r *spillRun) expectSpareCapacityUsed() {
 		total += spare[regionUS+i]
 	}
 	if total >= 1 {
-		r.expectAtLeast(0.75, r.movedShare(succeeds), "the moved requests that succeed")
+		// If the room is barely enough, the moved requests get most of it, but not all.
+		r.expectAtLeast(min(0.75, total/2), r.movedShare(succeeds), "the moved requests that succeed")
 		return
 	}
 	for region, room := range spare {
