@@ -294,10 +294,20 @@ func TestARegionsOutageMovesItsTrafficOverTheLink(t *testing.T) {
 			}
 		}
 	}
-	if byNode["us-1"] == 0 || byNode["us-2"] == 0 {
-		t.Errorf("the gateways of us served %v", byNode)
-	}
 	t.Logf("%d requests, %d failed, the last %v after the outage, served by us: %v", len(results), count(results, failed), lastFailure(results, dead), byNode)
+
+	// The gateway that has joined last is in slow start, so it may have had none of these few requests.
+	for _, gateway := range []*process{us1, us2} {
+		eventually(t, gateway.name+" serves a moved request", func() error {
+			for range 100 {
+				got, err := eu1.get("/")
+				if err != nil || (got.status == 200 && got.header.Get("x-meshgw-node") == gateway.name) {
+					return err
+				}
+			}
+			return errors.New("it has served none of the last 100 requests")
+		})
+	}
 
 	// One gateway of us dies: the other is the way.
 	us1.kill()
