@@ -26,6 +26,11 @@ const (
 // siteName is the name in the certificate that docs/own-ca.md makes.
 const siteName = "api.example.com"
 
+// plainPort is the port at which a balancer also takes requests without TLS, and forwards them like the others. Loads
+// with a high rate use it. Their clients open a connection for each request that finds none idle, so with TLS a short
+// delay would cause hundreds of handshakes, which would take the CPU from the nodes and prolong the delay.
+const plainPort = "80"
+
 // haproxyDefaults has the timeouts of Debian's haproxy.cfg, to which an operator adds the recipe.
 const haproxyDefaults = `defaults
   timeout connect 5s
@@ -45,7 +50,7 @@ func (w *scenarioRun) addBalancers(names []string) error {
 		if err != nil {
 			return err
 		}
-		m.port = "443"
+		m.port = plainPort
 		m.isBalancer = true
 		w.balancers[m.region()] = m
 	}
@@ -112,7 +117,7 @@ func (w *scenarioRun) configureBalancer(m *machine) error {
 		return err
 	}
 	recipe = strings.ReplaceAll(recipe, recipeCertFile, w.path("site.pem"))
-	lines := []string{haproxyDefaults, recipeServer.ReplaceAllString(recipe, "")}
+	lines := []string{haproxyDefaults, recipeServer.ReplaceAllString(recipe, ""), "\n  bind :" + plainPort + "\n"}
 	for _, node := range m.servers {
 		lines = append(lines, fmt.Sprintf("  server %s %s\n", node.name, node.http()))
 	}

@@ -27,6 +27,7 @@ type load struct {
 	clients *rig.Clients // nil unless the load is running
 
 	checksReadiness bool // whether the load balancer avoids nodes that are not ready
+	usesTLS         bool
 
 	mu     sync.Mutex // guards counts
 	counts counts
@@ -62,7 +63,10 @@ func (l *load) start() {
 	}
 	var targets []rig.Target
 	for _, m := range l.nodes {
-		t := rig.Target{Name: m.name, URL: m.url()}
+		t := rig.Target{Name: m.name, URL: "http://" + m.http()}
+		if l.usesTLS {
+			t.URL = "https://" + m.IP
+		}
 		if l.checksReadiness && len(l.nodes) > 1 && !m.isBalancer {
 			t.Ready = cmp.Or(m.balanced, "http://"+net.JoinHostPort(m.IP, adminPort)+"/readyz")
 		}

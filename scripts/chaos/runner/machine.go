@@ -50,14 +50,6 @@ type machine struct {
 	servers    []*machine // the nodes behind a balancer
 }
 
-// url returns the address at which clients reach the machine.
-func (m *machine) url() string {
-	if m.isBalancer {
-		return "https://" + m.http()
-	}
-	return "http://" + m.http()
-}
-
 func (m *machine) http() string { return net.JoinHostPort(m.IP, cmp.Or(m.port, httpPort)) }
 
 // region returns the first part of a name such as eu-1.

@@ -69,7 +69,7 @@ func verbs() map[string]verb {
 		},
 		"load": {
 			least: 1,
-			usage: "load NAME to=NODES rate=N [method=GET] [path=/] [timeout=20s] [tenants=PATTERN] [check=none]",
+			usage: "load NAME to=NODES rate=N [method=GET] [path=/] [timeout=20s] [tenants=PATTERN] [check=none] [tls=on]",
 			about: "requests to HAProxy, or to the nodes that are ready; with check=none, to all of the nodes",
 			do:    (*scenarioRun).load,
 		},
@@ -507,6 +507,7 @@ func (w *scenarioRun) load(words []string) error {
 		nodes:  nodes,
 
 		checksReadiness: a.options["check"] != "none",
+		usesTLS:         a.options["tls"] == "on",
 	}
 	if pattern := a.options["tenants"]; pattern != "" {
 		if l.client.Transport, err = w.newCrowd(pattern, transport); err != nil {
