@@ -9,7 +9,7 @@ import (
 
 // Number is the semantic version of this source tree. It ends in -dev between releases.
 // RELEASING.md describes how a release changes it.
-const Number = "0.10.0-dev"
+const Number = "0.11.0-dev"
 
 // commit is set by the linker in builds that the Makefile starts, because Go records the
 // commit only if it can run Git and -buildvcs is not switched off.

@@ -20,27 +20,7 @@ type knownChange struct {
 
 // knownChanges is emptied after each release.
 func knownChanges() []knownChange {
-	return []knownChange{{
-		sentence: "is refused instead of applied with a warning",
-		routes:   `"listeners":`,
-		aspects:  []string{"refusal bypassed"},
-	}, {
-		sentence: "Error pages and the open parts of an aggregate no longer get the requests of a tenant outside its regions.",
-		routes:   `"upstream":"pages"`,
-	}, {
-		sentence:     "An error page for 502 also serves the 503 of an upstream without a usable endpoint",
-		routes:       `"on":\["502"\]`,
-		statusBefore: "503",
-		aspects:      []string{"body", "response header content-type"},
-	}, {
-		sentence:     "`/ADMIN` no longer gets past",
-		request:      `/[A-Z][A-Z\d%]* at `,
-		statusBefore: "200",
-	}, {
-		sentence: "A logout could send the provider an outdated ID token",
-		routes:   `"login":`,
-		aspects:  []string{"response header set-cookie"},
-	}}
+	return []knownChange{}
 }
 
 func (k knownChange) appliesTo(d difference) bool {

@@ -41,8 +41,9 @@ const ReportsLevel = 3
 const (
 	Capability090  = 6
 	Capability0100 = 7
+	Capability0110 = 8
 
-	CurrentCapability = Capability0100
+	CurrentCapability = Capability0110
 	OldestCapability  = Capability090 // that of OldestRelease
 )
 
