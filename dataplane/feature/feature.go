@@ -37,24 +37,21 @@
 package feature
 
 import (
-	"context"
 	"net/netip"
 	"sync/atomic"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/internal/admincalls"
-	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/internal/part"
 	"github.com/meshgw/meshgw/routetable"
 )
 
 // Feature lists what a feature adds to a node. Only Name is required. A feature lives as long as
 // the node, and all of its functions must be safe for concurrent use.
 type Feature struct {
-	// Name identifies the feature in the status and in the admin API.
-	Name string
+	// Part has the name, and what a feature adds like any other part of a node: states, services, admin calls,
+	// background work, metrics and findings.
+	part.Part
 
 	// Build returns the filter of a rule, or nil if the rule does not use the feature. The rule's
 	// Spec has the feature's configuration. If Build fails, the route responds with 503 and the
@@ -115,25 +112,10 @@ type Feature struct {
 	// whose AuthMethod sets x.Login has it.
 	Logouts *atomic.Uint64
 
-	// Run does the feature's background work until ctx ends, which is after the last request.
-	Run func(ctx context.Context)
-
-	// States are the feature's rows in the table of replicated states.
-	States []saved.Row
-
-	// Services answer the calls of Host.Mesh, by name. A name cannot change after a release.
-	Services map[string]Service
-
-	// Metrics are exported at /metrics, and listed in docs/reference/metrics.md with their help texts.
-	Metrics []prometheus.Collector
-
 	// Status returns the JSON value of features.NAME in /v1/status, or nil if there is nothing to show.
 	// meshgw status prints it on one line, so keep it short. Users with a read-only token can see it.
 	Status func() any
-
-	// Calls has the feature's rows in the table of admin calls. Their paths begin with /v1/features/NAME.
-	Calls []admincalls.Call
 }
 
 // Service answers a call from a node of the mesh.
-type Service = func(request []byte) ([]byte, error)
+type Service = part.Service
