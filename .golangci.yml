@@ -50,7 +50,6 @@ linters:
           files: ["${config-path}/gossip/**", "!$test"]
           allow:
             - github.com/meshgw/meshgw/gossip
-            - github.com/meshgw/meshgw/internal/sched$
             - github.com/meshgw/meshgw/internal/loop
             - github.com/meshgw/meshgw/internal/state
             - github.com/meshgw/meshgw/internal/text
@@ -149,7 +148,6 @@ linters:
           allow:
             - github.com/meshgw/meshgw/api
             - github.com/meshgw/meshgw/internal/loop
-            - github.com/meshgw/meshgw/internal/sched
             - github.com/meshgw/meshgw/internal/state
             - github.com/meshgw/meshgw/internal/text
           deny:

@@ -8,7 +8,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/internal/telemetry/limitwaits"
 )
 
@@ -122,14 +121,14 @@ func neverReached(u *live.Upstream, e *endpoint.Endpoint) bool {
 }
 
 // EachEndpoint calls visit for every address of every endpoint, including the endpoints of a table on trial. region is
-// empty if the endpoint is in every region. EachEndpoint yields now and then, so that requests go first.
+// empty if the endpoint is in every region.
 func (s *Server) EachEndpoint(visit func(upstream, region string, e *failover.Endpoint)) {
 	table := s.table.Load()
 	upstreams := table.Upstreams
 	if table.Trial != nil {
 		upstreams = slices.Concat(upstreams, table.Trial.Live.Upstreams)
 	}
-	for u := range sched.InSteps(upstreams) {
+	for _, u := range upstreams {
 		for _, e := range u.Endpoints {
 			visit(u.Name, e.Configured.Region, e.State)
 		}
@@ -192,7 +191,7 @@ func (s *Server) regionSplit(u *live.Upstream, now time.Time) RegionSplit {
 func (s *Server) EachUpstream(yield func(RegionSplit, []UpstreamStatus) bool) {
 	var endpoints []UpstreamStatus
 	now := time.Now()
-	for u := range sched.InSteps(s.table.Load().Upstreams) {
+	for _, u := range s.table.Load().Upstreams {
 		split := s.regionSplit(u, now)
 		endpoints = appendStatuses(endpoints[:0], u, now, s.regions.Mesh.Load().LostRegions)
 		if !yield(split, endpoints) {

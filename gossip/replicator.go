@@ -14,7 +14,6 @@ import (
 
 	"github.com/meshgw/meshgw/gossip/stream"
 	"github.com/meshgw/meshgw/gossip/wire"
-	"github.com/meshgw/meshgw/internal/sched"
 
 	"golang.org/x/time/rate"
 )
@@ -171,7 +170,6 @@ func (rep *replicator) mergeMessage(r *replica, msg wire.Message) {
 // merge applies data from a peer. Rejected data is counted, and logged at a limited rate: a
 // hostile or newer peer can send it without end.
 func (rep *replicator) merge(r *replica, data []byte) error {
-	sched.Yield()
 	err := r.state.Merge(data)
 	if err == nil {
 		return nil
@@ -243,7 +241,6 @@ func (rep *replicator) sendToPeers(r *replica, msg wire.Message, fanout int) {
 			rep.stats.pushesHeld.Add(1)
 			return
 		}
-		sched.Yield()
 		rep.send(peer, encoded)
 	}
 }
@@ -307,7 +304,6 @@ func (rep *replicator) nextBroadcasts(overhead, limit int) (all [][]byte) {
 	}
 	slices.SortFunc(waiting, func(a, b *broadcastQueue) int { return a.NumQueued() - b.NumQueued() })
 	for _, q := range waiting {
-		sched.Yield()
 		for _, msg := range q.GetBroadcasts(overhead, limit) {
 			all = append(all, msg)
 			limit = limit - len(msg) - overhead

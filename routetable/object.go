@@ -187,16 +187,6 @@ type Objects struct {
 	// ProgramOf returns the name of the program that owns an object, or "" if no program does. If it
 	// is nil, no object belongs to a program.
 	ProgramOf func(ID) string
-
-	// Yield is called between the steps of validating or compiling the objects, so that other goroutines can go first.
-	// It may be nil.
-	Yield func()
-}
-
-func (os *Objects) step() {
-	if os.Yield != nil {
-		os.Yield()
-	}
 }
 
 // Add appends o to the list of its kind.

@@ -26,7 +26,6 @@ func Digest(objects iter.Seq2[ID, []byte]) string {
 func storedForms(objects Objects) iter.Seq2[ID, []byte] {
 	return func(yield func(ID, []byte) bool) {
 		for o := range objects.All {
-			objects.step()
 			data, err := StoredJSON(o)
 			if err != nil {
 				panic("routetable: " + err.Error()) // plain data can always be encoded

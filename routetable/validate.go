@@ -47,7 +47,6 @@ func ValidateFirst(spec *Spec, limit int) Problems {
 }
 
 func (v *validator) all(part *Spec, all Objects) Problems {
-	v.step = all.step
 	validateAll[Upstream](v, "upstreams", part.Upstreams, v.upstream)
 	validateAll[Route](v, "routes", part.Routes, v.route)
 	validateAll[Limit](v, "limits", part.Limits, v.limit)
@@ -114,8 +113,6 @@ func ValidateObject(o Object) Problems {
 type validator struct {
 	check.Reporter // reports errors at the current position, like errorf
 
-	step func() // is called before each object of a list
-
 	problems Problems
 	path     string   // such as routes[0]
 	object   string   // such as route/orders
@@ -137,7 +134,6 @@ func newValidator() *validator {
 func validateAll[T any, P object[T]](v *validator, list string, objects []T, check func(P)) {
 	first := make(map[string]int, len(objects))
 	for i := range objects {
-		v.step()
 		o := P(&objects[i])
 		id := o.ID()
 		v.at(list, i, o)

@@ -14,7 +14,7 @@ import (
 // OpenGuards returns an error for each guard that does not hold because of a route of part that isChanged selects.
 // t is the table with part in it. warnings is the result of validating part.
 func (t *Table) OpenGuards(part *Spec, isChanged func(ID) bool, warnings Problems) Problems {
-	errs := t.guardWarnings(part, isChanged, warnings, func() {})
+	errs := t.guardWarnings(part, isChanged, warnings)
 	for i := range errs {
 		errs[i].Severity = Error
 		errs[i].Message += ". To accept the risk, add " + errs[i].Name + " to ignore_warnings"
@@ -23,31 +23,29 @@ func (t *Table) OpenGuards(part *Spec, isChanged func(ID) bool, warnings Problem
 }
 
 // guardWarnings returns the findings of OpenGuards as warnings.
-func (t *Table) guardWarnings(part *Spec, isChanged func(ID) bool, warnings Problems, yield func()) (found Problems) {
+func (t *Table) guardWarnings(part *Spec, isChanged func(ID) bool, warnings Problems) (found Problems) {
 	for _, w := range warnings {
 		if w.opensGuard && isChanged(ParseID(w.Object)) {
 			found = append(found, w)
 		}
 	}
-	return slices.Concat(found, t.shadowedGuards(part, isChanged, yield), t.bypassed(part, isChanged, yield))
+	return slices.Concat(found, t.shadowedGuards(part, isChanged), t.Bypassed(part, isChanged))
 }
 
-// AllOpenGuards returns the findings of OpenGuards for all routes of t, as warnings without a field. It calls yield
-// between the steps of its work.
-func (t *Table) AllOpenGuards(yield func()) Problems {
+// AllOpenGuards returns the findings of OpenGuards for all routes of t, as warnings without a field.
+func (t *Table) AllOpenGuards() Problems {
 	if !slices.ContainsFunc(t.rules, (*CompiledRoute).hasGuards) {
 		return nil
 	}
 	all := &Spec{Routes: make([]Route, len(t.rules))}
 	var warnings Problems
 	for i, r := range t.rules {
-		yield()
 		all.Routes[i] = *r.Spec
 		if r.hasGuards() {
 			warnings = append(warnings, ValidateObject(r.Spec)...)
 		}
 	}
-	found := t.guardWarnings(all, everyObject, warnings, yield)
+	found := t.guardWarnings(all, everyObject, warnings)
 	for i := range found {
 		found[i].Path = ""
 	}
@@ -79,7 +77,7 @@ func (v *validator) anyAudience(r *Route) {
 
 // shadowedGuards warns if a route gets all requests of a protected match, and serves content without a guard of that
 // match. One of the two routes must be a route of part that isChanged selects.
-func (t *Table) shadowedGuards(part *Spec, isChanged func(ID) bool, yield func()) (warnings Problems) {
+func (t *Table) shadowedGuards(part *Spec, isChanged func(ID) bool) (warnings Problems) {
 	changed := t.changedRoutes(part, isChanged)
 	if len(changed) == 0 {
 		return nil
@@ -100,7 +98,6 @@ func (t *Table) shadowedGuards(part *Spec, isChanged func(ID) bool, yield func()
 		if !r.hasGuards() || r.ignores(warnShadowed) {
 			continue
 		}
-		yield()
 		if r.TCP {
 			if rival := t.rivalOf(r); rival != nil {
 				report(r, rival, "", func() string { return rivalText(rival) })

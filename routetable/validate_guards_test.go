@@ -63,7 +63,7 @@ func TestAGuardThatDoesNotHoldIsAnError(t *testing.T) {
 		if got := namesOf(problems.Errors()); got != want || (want != "" && strings.Count(namesOf(problems), want) != 1) {
 			t.Errorf("got %v, want only the error %q, with\n%s", problems, want, routes)
 		}
-		if got := namesOf(compileStored(t, file.Spec).AllOpenGuards(func() {})); got != want {
+		if got := namesOf(compileStored(t, file.Spec).AllOpenGuards()); got != want {
 			t.Errorf("the stored table has %q, want %q, with\n%s", got, want, routes)
 		}
 		accepted := strings.Replace(routes, "name: guard,", "name: guard, ignore_warnings: ["+want+"],", 1)

@@ -15,7 +15,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/internal/version"
@@ -117,7 +116,6 @@ func runLogged(ctx context.Context, cfg settings.Config, settings *settings.Sour
 	signal.Ignore(syscall.SIGPIPE)
 	defer signal.Reset(syscall.SIGPIPE)
 	machine.BoundMemory()
-	defer sched.EnableYielding()()
 	lines := new(telemetry.Lines)
 	log, err := openLog(&cfg, stderr, lines)
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
-	"github.com/meshgw/meshgw/internal/sched"
 )
 
 // An upstream rests while the periodic work could neither learn nor change anything about it, and that work then skips
@@ -85,7 +84,6 @@ func (p *Planner) CurrentPlan(now time.Time, u *Upstream) *RegionPlan {
 	if len(plan.Regions) == 1 || !u.isResting() || plan.isRecent(now, p.revision()) {
 		return plan
 	}
-	sched.Yield()
 	plan = p.UpdatePlan(now, u)
 	if !plan.isSettled() {
 		p.endRest(u)

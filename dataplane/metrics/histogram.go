@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/meshgw/meshgw/internal/sched"
 )
 
 // buckets are the upper bounds of duration buckets, in ns: 1e6 is 1 ms.
@@ -79,7 +77,6 @@ func (h *histograms) Describe(to chan<- *prometheus.Desc) { to <- h.desc }
 // Collect implements prometheus.Collector.
 func (h *histograms) Collect(to chan<- prometheus.Metric) {
 	for value, one := range h.all.Range {
-		sched.Yield()
 		to <- one.(*Histogram).metric(h.desc, value.(string))
 	}
 }

@@ -4,8 +4,6 @@ package loop
 import (
 	"context"
 	"time"
-
-	"github.com/meshgw/meshgw/internal/sched"
 )
 
 // Every calls do in each interval until ctx ends.
@@ -17,7 +15,6 @@ func Every(ctx context.Context, interval time.Duration, do func(now time.Time)) 
 		case <-ctx.Done():
 			return
 		case now := <-tick.C:
-			sched.Yield()
 			do(now)
 		}
 	}

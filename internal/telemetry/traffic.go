@@ -24,7 +24,6 @@ type Traffic struct {
 	series    sync.Map // of *Series, by route
 	// slotsSincePrune counts the slots that form the idle baseline of a new series.
 	slotsSincePrune atomic.Int64
-	yield           func()
 
 	mu       sync.Mutex // guards filled, advanced, trends and the baselines; requests never take it
 	filled   int        // complete slots, at most slots
@@ -33,23 +32,11 @@ type Traffic struct {
 }
 
 // NewTraffic returns an empty Traffic.
-func NewTraffic() *Traffic { return &Traffic{yield: func() {}, trends: new(trend.Tracker)} }
-
-// SetYield has t call yield while it goes through many routes, so that other goroutines can go first. yield must not use t.
-// SetYield must be called before other methods.
-func (t *Traffic) SetYield(yield func()) { t.yield = yield }
+func NewTraffic() *Traffic { return &Traffic{trends: new(trend.Tracker)} }
 
 // all yields the series by route.
 func (t *Traffic) all(next func(route string, s *Series) bool) {
-	const step = 64 // about 0.1 ms of counting
-	seen := 0
-	t.series.Range(func(route, s any) bool {
-		seen++
-		if seen%step == 0 {
-			t.yield()
-		}
-		return next(route.(string), s.(*Series))
-	})
+	t.series.Range(func(route, s any) bool { return next(route.(string), s.(*Series)) })
 }
 
 // Series counts the requests of one route. It allocates most of its memory with the first

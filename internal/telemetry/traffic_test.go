@@ -2,7 +2,6 @@ package telemetry_test
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -236,21 +235,4 @@ func FuzzUnpack(f *testing.F) {
 			}
 		}
 	})
-}
-
-func TestRequestsDoNotWaitWhileAllRoutesAreRead(t *testing.T) {
-	traffic, added := telemetry.NewTraffic(), 0
-	traffic.SetYield(func() {
-		var request sync.WaitGroup
-		request.Go(func() { traffic.Series(fmt.Sprint("new", added)).Add(time.Second, false) })
-		request.Wait() // or the test times out
-		added++
-	})
-	for i := range 1000 {
-		traffic.Series(fmt.Sprint("r", i)).Add(time.Second, false)
-	}
-	traffic.Advance(time.Time{})
-	if want := 1000 + added; len(traffic.Routes()) != want || want == 1000 {
-		t.Errorf("%d routes have requests, want %d and more than 1000", len(traffic.Routes()), want)
-	}
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/internal/loop"
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/node/members/roster"
 )
 
@@ -73,7 +72,6 @@ func (t *Tallies) Run(ctx context.Context, id string, members *List, send func(n
 		}
 		next, to := tally.Next(now, rand.IntN)
 		for _, node := range to {
-			sched.Yield()
 			send(node, next)
 		}
 	}

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/net/ipv6"
 
 	"github.com/meshgw/meshgw/internal/loop"
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/node/nameserver/dnszone"
 )
 
@@ -121,12 +120,11 @@ func (s *Server) respond(q dnszone.Query, counters *counters, buffer []byte) []b
 	return response
 }
 
-// rest lets requests run after a query, and pauses if queries have used up their share of the CPU.
+// rest pauses after a query if queries have used up their share of the CPU.
 func (s *Server) rest(ctx context.Context, began time.Time) {
 	if pause := s.budget.spend(began, time.Now()); pause > 0 {
 		loop.Pause(ctx, pause)
 	}
-	sched.Yield()
 }
 
 // networkOf returns the network to which limits apply. The sizes are those that BIND uses.

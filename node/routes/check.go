@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/internal/version"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
@@ -53,7 +52,7 @@ func checkRequest(p *replica.PreparedEdit) ([]byte, error) {
 		_, _ = packed.Write(append(id, "\nnull"...))
 		written = true
 	}
-	for c := range sched.InSteps(p.Diff()) {
+	for _, c := range p.Diff() {
 		// Settings need no check, because a node that does not know one still serves the same routes.
 		if c.After == nil || c.Kind == routetable.KindSetting {
 			continue
@@ -92,7 +91,6 @@ func readCheck(question []byte) (spec *routetable.Spec, problems []api.Mistake, 
 	objects := json.NewDecoder(io.LimitReader(plain, maxCheckBytes))
 	objects.DisallowUnknownFields()
 	for {
-		sched.Yield()
 		var id string
 		if err := objects.Decode(&id); errors.Is(err, io.EOF) {
 			return spec, problems, nil
@@ -130,7 +128,7 @@ func readCheck(question []byte) (spec *routetable.Spec, problems []api.Mistake, 
 // lacks returns what the objects need and this node does not have.
 func (r *Routes) lacks(spec *routetable.Spec) (problems []api.Mistake) {
 	spec.Routes = withKnownListeners(spec)
-	table, mistakes := routetable.CompileInSteps(spec, sched.Yield)
+	table, mistakes := routetable.Compile(spec)
 	for _, m := range mistakes.Errors() {
 		if !m.CrossObject() { // the other object may be in the table already
 			problems = append(problems, api.Mistake{

@@ -20,7 +20,6 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/files"
 
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/text/printable"
 	"github.com/meshgw/meshgw/routetable"
@@ -214,8 +213,6 @@ func (f *routeFile) read() (r readFiles, err error) {
 	if err != nil {
 		return r, fmt.Errorf("read route file: %w", err)
 	}
-	sched.Yield()
-	file.Yield = sched.Yield
 	r.sources, err = disk.Include(files.Lookup, file)
 	sum := sha256.New()
 	size := int64(0)
@@ -225,7 +222,6 @@ func (f *routeFile) read() (r readFiles, err error) {
 		if i > 0 { // the first file is hashed without a separator, as in older versions
 			sum.Write(fmt.Appendf(nil, "\x00%s\x00%d\x00", s.Name, len(s.Data)))
 		}
-		sched.Yield()
 		sum.Write(s.Data)
 	}
 	f.paths = slices.Clone(r.paths)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/internal/files"
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
 	"github.com/meshgw/meshgw/routetable/routefile"
@@ -51,7 +50,6 @@ func (f *routeFile) watch(ctx context.Context) {
 			asked <- err // the channel is buffered
 			asked = nil
 		}
-		sched.Yield()
 		f.findDeleted()
 		f.endWait()
 		f.markSettled()

@@ -14,7 +14,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/routetable"
@@ -175,7 +174,6 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 		r.hooks.Lacks = func([]*routetable.CompiledRoute, []*routetable.CompiledUpstream) []api.Mistake { return nil }
 	}
 	r.probation = openProbation(dir, cfg.Now())
-	r.store.SetYield(sched.Yield)
 	r.store.SetGuard(r.probation)
 	if err := r.restore(); err != nil {
 		return nil, fmt.Errorf("read table: %w", err)
@@ -208,7 +206,6 @@ func (r *Routes) Run(ctx context.Context) {
 	wg.Go(func() { r.proveTables(ctx) })
 	wg.Go(func() { r.repairLater(ctx) })
 	for {
-		sched.Yield()
 		changed := r.store.Changed()
 		r.repairOwnEdits()
 		r.serve()

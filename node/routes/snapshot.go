@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
@@ -61,7 +60,6 @@ func (r *Routes) saveLoop(ctx context.Context) {
 			}
 		case <-save:
 			save = nil
-			sched.Yield()
 			if err := r.save(); err != nil {
 				r.log.Error().Err(err).Msg("route table not saved, will try again")
 				save = time.After(saveRetry)

@@ -11,7 +11,6 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/crdt"
 
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
@@ -51,7 +50,7 @@ func (r *Routes) unservedOf(table *routetable.Table) []replica.Unserved {
 		// Such a setting comes from a newer release, and does not change what clients get.
 		return routetable.ParseID(u.Object).Kind == routetable.KindSetting
 	})
-	for rule := range sched.InSteps(table.CompiledRoutes()) {
+	for _, rule := range table.CompiledRoutes() {
 		if missing := r.cfg.Unsupported(rule); len(missing) > 0 {
 			all = append(all, replica.Unserved{
 				Object: "route/" + rule.Name,
@@ -135,7 +134,7 @@ func (r *Routes) Pending() []api.Pending {
 	if r.hooks.MissingListener != nil {
 		lacksListener = r.hooks.MissingListener()
 	}
-	for rule := range sched.InSteps(r.Table().CompiledRoutes()) {
+	for _, rule := range r.Table().CompiledRoutes() {
 		for _, reason := range missing(rule) {
 			all = append(all, api.Pending{Kind: "route", Name: rule.Name, Reason: reason, Code: api.PendingLacksInput})
 		}

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/node/tenants/placement"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/check"
@@ -44,7 +43,6 @@ func (r *Routes) checkPlacement(p *replica.PreparedEdit) error {
 	if r.cfg.StoredTenants != nil {
 		stored = r.cfg.StoredTenants.Groups()
 	}
-	sched.Yield()
 	if leaks := placement.LeaksOfEdit(r.store.Table(), p.ProposedTable(), stored); len(leaks) > 0 {
 		return api.NewProblem(http.StatusUnprocessableEntity, "%s", placement.Describe(leaks))
 	}

@@ -4,7 +4,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/internal/telemetry/tracing"
 	"github.com/meshgw/meshgw/node/availability"
@@ -43,7 +42,6 @@ func NewObservability(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
-	o.Traffic.SetYield(sched.Yield)
 	o.Reports = traffic.New(traffic.Config{
 		Node:    self.Config.Node.Name,
 		Region:  self.Config.Node.Region,

@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -58,7 +57,7 @@ func (a *guardAudit) run(table *routetable.Table) {
 
 func findOpenGuards(table *routetable.Table) (found []doctor.OpenGuard) {
 	count := map[bool]int{} // so that the routes of controllers do not crowd out the other routes
-	for _, p := range table.AllOpenGuards(sched.Yield) {
+	for _, p := range table.AllOpenGuards() {
 		route := table.CompiledRoute(routetable.ParseID(p.Object).Name)
 		isGenerated := route.Program() != ""
 		if count[isGenerated]++; count[isGenerated] <= maxFailures {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/internal/telemetry"
 )
 
@@ -61,7 +60,6 @@ func (h *History) Add(now time.Time, routes map[string]telemetry.Count, cpu floa
 	}
 	var sum telemetry.Count
 	for route, count := range routes {
-		sched.Yield()
 		sum.Merge(count)
 		if s := h.seriesOf(route); s != nil {
 			s.at(step).add(count)

@@ -26,7 +26,7 @@ func (s *state) findPrograms() (all []Source) {
 			last[source] = at.UTC()
 		}
 	}
-	for _, e := range s.inSteps(s.entries) {
+	for _, e := range s.entries {
 		if !isProgram(e.source) {
 			continue
 		}

@@ -29,8 +29,7 @@ func (s *state) checkConditions(e Edit) error {
 // objects that e does not change: a merge can cause these.
 func (s *state) check(e Edit, named namedObjects) (warnings routetable.Problems, err error) {
 	merged := e.Spec.Objects()
-	merged.Yield = s.yield
-	for _, entry := range s.inSteps(s.entries) {
+	for _, entry := range s.entries {
 		isUsable := entry.fault == "" && !entry.deleted()
 		if isUsable && !named.written[entry.ID] && !named.deletes(e, entry) {
 			merged.Add(entry.object)
@@ -125,7 +124,6 @@ func (s *state) writes(e Edit, named namedObjects) ([]write, error) {
 	writes := make([]write, 0, len(named.written))
 	all := e.Spec.Objects()
 	for o := range all.All {
-		s.yield()
 		data, err := routetable.StoredJSON(o)
 		id := o.ID()
 		if err != nil {
@@ -214,7 +212,6 @@ func (s *state) commit(node string, c *changeset) *state {
 	slices.SortFunc(c.writes, func(a, b write) int { return a.Compare(b.ID) })
 	var objects objectReader
 	for _, w := range c.writes {
-		s.yield()
 		w.stamp = c.stamp
 		s.setWriteTime(w.entry, c)
 		w.decode(&objects)

@@ -3,7 +3,6 @@ package replica
 import (
 	"bytes"
 	"crypto/sha256"
-	"slices"
 )
 
 // snapshotMagic is the start of every snapshot. The last byte is the version of the format.
@@ -12,12 +11,8 @@ const snapshotMagic = "meshgw routes\x00\x01"
 // snapshot encodes s for Restore.
 func (s *state) snapshot() []byte {
 	b := s.appendFullState(append([]byte(snapshotMagic), messageHeader()...))
-	sum := sha256.New()
-	for part := range slices.Chunk(b, 64<<10) {
-		s.yield()
-		sum.Write(part)
-	}
-	return sum.Sum(b)
+	sum := sha256.Sum256(b)
+	return append(b, sum[:]...)
 }
 
 func readSnapshot(data []byte) (message, error) {

@@ -3,7 +3,6 @@ package replica
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -21,7 +20,6 @@ type state struct {
 	history  []*changeset      // the oldest first
 
 	blocked map[crdt.Stamp]*changeset // changesets that arrived before one they depend on; not replicated
-	yield   func()                    // see Store.SetYield
 
 	derived // computed from the fields above
 }
@@ -47,7 +45,7 @@ func (s *state) finish() *state {
 }
 
 func newState() *state {
-	return &state{versions: map[string]uint64{}, blocked: map[crdt.Stamp]*changeset{}, yield: func() {}}
+	return &state{versions: map[string]uint64{}, blocked: map[crdt.Stamp]*changeset{}}
 }
 
 func (s *state) clone() *state {
@@ -57,22 +55,6 @@ func (s *state) clone() *state {
 		versions: maps.Clone(s.versions),
 		history:  slices.Clone(s.history),
 		blocked:  maps.Clone(s.blocked),
-		yield:    s.yield,
-	}
-}
-
-// inSteps returns some entries with their indexes, and calls yield between them.
-func (s *state) inSteps(some entries) iter.Seq2[int, *entry] {
-	const step = 256 // about 0.1 ms of hashing
-	return func(next func(int, *entry) bool) {
-		for i, e := range some {
-			if i%step == 0 {
-				s.yield()
-			}
-			if !next(i, e) {
-				return
-			}
-		}
 	}
 }
 
@@ -200,7 +182,7 @@ func (s *state) newest() crdt.Stamp {
 func (s *state) sum() [sha256.Size]byte {
 	h := sha256.New()
 	var content []byte
-	for _, e := range s.inSteps(s.entries) {
+	for _, e := range s.entries {
 		content = binary.BigEndian.AppendUint64(append(content[:0], e.sum[:]...), e.stamp.Version)
 		content = routetable.AppendContent(content, e.stamp.Node, "", nil)
 		h.Write(content)
@@ -222,7 +204,7 @@ func (s *state) contents(yield func(routetable.ID, []byte) bool) {
 	}
 	unknown := s.entries.filter(func(e *entry) bool { return !slices.Contains(kinds, e.Kind) })
 	for _, part := range append(parts, unknown) {
-		for _, e := range s.inSteps(part) {
+		for _, e := range part {
 			if !e.deleted() && !yield(e.ID, e.data) {
 				return
 			}
@@ -233,10 +215,9 @@ func (s *state) contents(yield func(routetable.ID, []byte) bool) {
 // servable returns the objects that this version can serve, and what stands in for the other routes.
 func (s *state) servable() (all routetable.Objects) {
 	all.ProgramOf = s.programOf
-	all.Yield = s.yield
 	all.Routes = make([]*routetable.Route, 0, len(s.entries))
 	all.Stamps = make([]crdt.Stamp, 0, len(s.entries))
-	for _, e := range s.inSteps(s.entries) {
+	for _, e := range s.entries {
 		switch {
 		case e.fault == "":
 			all.Add(e.object)

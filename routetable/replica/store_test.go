@@ -649,38 +649,3 @@ func clone(t *testing.T, s *replica.Store, name string) *replica.Store {
 	}
 	return c
 }
-
-func TestWorkOnALargeTableIsDoneInSteps(t *testing.T) {
-	t.Parallel()
-	const routes, least = 3000, 3000 / 500
-	author, s, yields := replica.NewStore("a"), replica.NewStore("b"), 0
-	s.SetYield(func() { yields++ })
-	apply(t, author, replica.Edit{Spec: tabletest.Big(routes)})
-	for _, work := range []struct {
-		name string
-		do   func()
-	}{
-		{"the whole table", func() { pull(t, s, author) }},
-		{"an edit elsewhere", func() { apply(t, author, replica.Edit{Spec: body("x", "1")}); pull(t, s, author) }},
-		{"an edit here", func() { apply(t, s, replica.Edit{Spec: body("x", "2")}) }},
-		{"a snapshot", func() { s.Snapshot() }},
-	} {
-		yields = 0
-		work.do()
-		if yields < least {
-			t.Errorf("%s: %d yields, want at least %d", work.name, yields, least)
-		}
-	}
-}
-
-func TestEachObjectOfALargeEditIsValidatedAndCompiledInAStepOfItsOwn(t *testing.T) {
-	t.Parallel()
-	const routes, phases = 500, 4 // validating, encoding, decoding and compiling
-	s := replica.NewStore("a")
-	yields := 0
-	s.SetYield(func() { yields++ })
-	apply(t, s, replica.Edit{Spec: tabletest.Big(routes)})
-	if yields < phases*routes {
-		t.Errorf("%d yields, want at least %d", yields, phases*routes)
-	}
-}

@@ -14,7 +14,7 @@ import (
 // placements of tenants, and the conditions of routes.
 func (s *state) restrictedBy(next *state, old *routetable.Table) *routetable.Table {
 	standIns := map[routetable.ID]*entry{}
-	for _, e := range s.inSteps(next.entries) {
+	for _, e := range next.entries {
 		served := s.entries.get(e.ID)
 		if served != nil && served.sum == e.sum {
 			continue
@@ -26,7 +26,7 @@ func (s *state) restrictedBy(next *state, old *routetable.Table) *routetable.Tab
 	all := s.entries.filter(func(e *entry) bool { return standIns[e.ID] == nil })
 	all = slices.AppendSeq(slices.Clip(all), maps.Values(standIns))
 	slices.SortFunc(all, func(a, b *entry) int { return a.Compare(b.ID) })
-	restricted := state{entries: all, yield: s.yield}
+	restricted := state{entries: all}
 	return old.Recompile(restricted.servable(), s.newest(), s.contentDigest)
 }
 

@@ -36,7 +36,6 @@ type reader struct {
 func (s *state) reader() reader { return reader{s, new(objectReader)} }
 
 func (r reader) entry(data []byte) (*entry, error) {
-	r.known.yield()
 	e := new(entry)
 	var object []byte
 	for f, err := range protofields.All(data) {

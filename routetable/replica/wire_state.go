@@ -70,7 +70,7 @@ func (s *state) appendState(b []byte, has map[string]uint64, whole bool) []byte 
 			b = appendMessage(b, 7, current)
 		}
 	}
-	for i, e := range s.inSteps(s.entries) {
+	for i, e := range s.entries {
 		if wanted(e.stamp) && !sent[i] {
 			b = appendEntry(b, 1, e)
 		}

@@ -59,7 +59,6 @@ func decodeList[T any](d *decoder, name string, objects map[string][]*node, into
 		if len(d.problems) > maxProblems {
 			return // no more errors are shown, and the result is not used
 		}
-		n.file.yield()
 		d.value(n, &path{&path{key: name}, "", i}, reflect.ValueOf(into).Elem().Index(i))
 	}
 }

@@ -15,10 +15,6 @@ type Source struct {
 	Name string // for error messages; included files are relative to its directory
 	Data []byte
 
-	// Yield is called between the steps of reading the file and those that it includes, so that other goroutines can
-	// go first. It may be nil.
-	Yield func()
-
 	// AllowsLargeYAML lets YAML have as many values as JSON, which can take a gigabyte to parse. Commands set it so that
 	// they can read every export, but nodes do not.
 	AllowsLargeYAML bool
@@ -255,7 +251,6 @@ func (f *File) collect(root *node) routetable.Problems {
 func (f *File) complete(d *decoder, kind string, objects []*node, defaults *node) (all []*node) {
 	typ := reflect.TypeOf(routetable.NewObject(kind))
 	for _, object := range objects[:min(len(objects), maxObjects+1)] { // tooMany reports the last one
-		object.file.yield()
 		own := d.longShape(object, typ)
 		merged := withDefaults(own, defaults)
 		f.size.add(merged)

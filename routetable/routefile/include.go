@@ -141,7 +141,7 @@ func (in *includer) follow(dir string, pattern *node) (hasMatched bool) {
 			}
 			in.bytesLeft -= len(data)
 			allowsLarge := in.files[0].AllowsLargeYAML
-			in.add(Source{Name: path, Data: data, Yield: pattern.file.yield, AllowsLargeYAML: allowsLarge})
+			in.add(Source{Name: path, Data: data, AllowsLargeYAML: allowsLarge})
 		}
 	}
 	return len(paths) > 0

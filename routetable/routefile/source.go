@@ -14,7 +14,6 @@ import (
 type source struct {
 	name  string
 	text  string
-	yield func()     // see Source.Yield; never nil
 	index []position // positions at regular distances, to start a search from; filled on first use
 }
 

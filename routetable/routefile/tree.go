@@ -1,6 +1,7 @@
 package routefile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -141,11 +142,7 @@ func parse(from Source, env func(string) (string, bool), built *size) (*node, ro
 	if line, err := CheckExportMarks(data); err != nil {
 		return nil, routetable.Problems{{File: name, Line: line, Column: 1, Message: err.Error()}}
 	}
-	file := &source{name: name, text: string(data), yield: from.Yield}
-	if file.yield == nil {
-		file.yield = func() {}
-	}
-	file.yield()
+	file := &source{name: name, text: string(data)}
 	g := &treeBuilder{file: file, env: env, built: built, maxBuilt: maxValues, noChildren: new(children)}
 	root := &node{children: g.noChildren, file: file, line: 1, column: 1}
 	g.overflow = root
@@ -160,7 +157,7 @@ func parse(from Source, env func(string) (string, bool), built *size) (*node, ro
 		return nil, routetable.Problems{file.problem(1, 1, "", "%v", err)}
 	}
 	g.maxBuilt = built.values + allowed
-	docs, err := documents(&steppedReader{textfile.JSONAsYAML(data), file.yield})
+	docs, err := documents(bytes.NewReader(textfile.JSONAsYAML(data)))
 	if at := textfile.SyntaxError(data, err); at != nil {
 		return nil, routetable.Problems{file.problem(at.Line, at.Column, "", "%s", at.Cause)}
 	} else if err != nil {
@@ -223,24 +220,6 @@ func documents(r io.Reader) (docs []*yaml.Node, err error) {
 	return docs, err
 }
 
-// A steppedReader divides the work of a parser into steps, by yielding before each small piece of its input.
-type steppedReader struct {
-	rest  []byte
-	yield func()
-}
-
-// Read implements io.Reader.
-func (r *steppedReader) Read(p []byte) (int, error) {
-	const step = 2 << 10 // bytes; about 0.2 ms of parsing
-	if len(r.rest) == 0 {
-		return 0, io.EOF
-	}
-	r.yield()
-	n := copy(p[:min(len(p), step)], r.rest)
-	r.rest = r.rest[n:]
-	return n, nil
-}
-
 func (g *treeBuilder) report(at *yaml.Node, format string, args ...any) {
 	if len(g.problems) <= maxProblems {
 		g.problems = append(g.problems, g.file.problem(at.Line, at.Column, "", format, args...))
@@ -257,7 +236,6 @@ func (g *treeBuilder) node(at *yaml.Node, s shape) *node { return g.nodeAt(at.Li
 
 func (g *treeBuilder) nodeAt(line, column int, s shape) *node {
 	if len(g.pool) == 0 {
-		g.file.yield()
 		g.pool = make([]node, 256)
 	}
 	n := &g.pool[0]

@@ -17,7 +17,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 )
 
-// tenNodes is a mesh of ten. Every third node has one processor, and so works in steps.
+// tenNodes is a mesh of ten. Every third node has one processor.
 func tenNodes(t *testing.T) []*process {
 	t.Helper()
 	w := newWorld(t)

@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
-
-	"github.com/meshgw/meshgw/internal/sched"
 )
 
 const lockFile = "lock"
@@ -148,7 +146,6 @@ func (d *Dir) Write(name string, data []byte) error {
 }
 
 func (d *Dir) write(name string, data []byte) error {
-	sched.Yield()
 	defer d.writes.begin()()
 	path := filepath.Join(d.path, name)
 	folder := filepath.Dir(path)
@@ -168,7 +165,6 @@ func (d *Dir) Append(name string, data []byte) error {
 		d.failures.record(name, err, time.Now())
 		return err
 	}
-	sched.Yield()
 	defer d.writes.begin()()
 	err := writeSynced(filepath.Join(d.path, name), os.O_APPEND, data)
 	d.failures.record(name, err, time.Now())

@@ -211,7 +211,7 @@ func (i *importer) acceptOpenGuards() {
 	}
 	for {
 		table, _ := routetable.Compile(i.spec)
-		open := table.AllOpenGuards(func() {})
+		open := table.AllOpenGuards()
 		if len(open) == 0 {
 			return
 		}
