@@ -11,6 +11,15 @@ import (
 // This file says which changes take something away from a client. Such a change must never be delayed or reverted as
 // a side effect of something else.
 
+// ParseTenant parses the JSON content of an object. It returns nil for a deleted object, and for other kinds.
+func ParseTenant(kind string, content []byte) *Tenant {
+	t := new(Tenant)
+	if kind != KindTenant || json.Unmarshal(content, t) != nil {
+		return nil
+	}
+	return t
+}
+
 // LossIn describes what the tenant loses if next replaces it, such as "loses an API key". It returns "" if the tenant
 // loses nothing. t is nil for a new tenant, and next is nil for a removed tenant.
 func (t *Tenant) LossIn(next *Tenant) string {
@@ -33,6 +42,11 @@ func (t *Tenant) LossIn(next *Tenant) string {
 		}
 	}
 	return ""
+}
+
+// HasAccessOf reports whether both tenants have the same keys, identity, cell and regions.
+func (t *Tenant) HasAccessOf(other *Tenant) bool {
+	return t.LossIn(other) == "" && other.LossIn(t) == ""
 }
 
 // WithAccessOf returns a copy of t that has the keys, the identity, the cell and the regions of other. It returns nil
