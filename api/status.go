@@ -214,7 +214,19 @@ type Upstream struct {
 
 	Alone string `json:"alone,omitempty"` // Why the upstream cannot fail over. It is absent if the upstream can fail over, or if no route uses it.
 	TCP   bool   `json:"tcp,omitempty"`   // Whether the upstream gets TCP connections instead of HTTP requests.
+
+	Trouble string `json:"trouble,omitempty"` // The upstream's worst problem: `out_of_service` (no endpoint is in service), `rejecting` (no region has capacity), `failing_region`, `impaired` (some endpoints are out of service) or `none`. Nodes before 0.11.0 omit it.
 }
+
+// Values of Upstream.Trouble and Endpoint.Trouble.
+const (
+	TroubleOutOfService  = "out_of_service"
+	TroubleRejecting     = "rejecting"
+	TroubleFailingRegion = "failing_region"
+	TroubleImpaired      = "impaired"
+	TroubleWhileDrained  = "unhealthy_while_drained"
+	TroubleNone          = "none"
+)
 
 // RegionShare is the share of requests for an upstream that a node sends to one region.
 type RegionShare struct {
@@ -241,6 +253,8 @@ type Endpoint struct {
 	Breaker  string    `json:"breaker"`          // The state of the circuit breaker: `closed`, `open` or `half_open`.
 	Reason   string    `json:"reason,omitempty"` // The reason for the state.
 	Inflight int       `json:"inflight"`         // The number of requests in progress from this node.
+
+	Trouble string `json:"trouble,omitempty"` // `out_of_service` if the endpoint should get requests but is unhealthy, or `unhealthy_while_drained` if it is unhealthy and has the weight 0. It is absent if the endpoint is healthy, asleep, starting or a standby.
 
 	RuledOutBy string `json:"ruled_out_by,omitempty"` // What has taken the endpoint out of service for its whole region: `health_check` or `breaker`. It is absent in other cases.
 	Failure    string `json:"failure,omitempty"`      // The `reason` without the mechanism and the node that have found the failure.

@@ -115,6 +115,7 @@ func redraw(ctx context.Context, w io.Writer, every time.Duration, show func(io.
 }
 
 func printStatus(w io.Writer, s api.Status, m api.Mesh) error {
+	addMissingTrouble(s.Upstreams)
 	t := newTable(w)
 	build := s.Node.Version
 	if s.Commit != "" {

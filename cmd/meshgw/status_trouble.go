@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/node/status"
 )
 
 // trouble is what is wrong with a member, an upstream or an endpoint. Lower values are worse.
@@ -42,30 +43,31 @@ func memberTrouble(n api.MeshNode) trouble {
 	return noTrouble
 }
 
-func endpointTrouble(e api.Endpoint) trouble {
-	isMeantToRest := e.Weight == 0 || slices.Contains([]string{"asleep", "starting", "standby"}, e.State)
-	if e.Healthy || isMeantToRest {
-		return noTrouble
-	}
-	return outOfService
-}
-
-func upstreamTrouble(u api.Upstream) trouble {
-	hasUnhealthy := slices.ContainsFunc(u.Endpoints, func(e api.Endpoint) bool {
-		return endpointTrouble(e) == outOfService
-	})
-	hasHealthy := slices.ContainsFunc(u.Endpoints, func(e api.Endpoint) bool { return e.Healthy && e.Weight > 0 })
-	switch {
-	case hasUnhealthy && !hasHealthy:
+// rankOf returns the trouble that a node reports for an upstream or an endpoint.
+func rankOf(reported string) trouble {
+	switch reported {
+	case api.TroubleOutOfService:
 		return outOfService
-	case u.Refused > 0:
+	case api.TroubleRejecting:
 		return rejecting
-	case slices.ContainsFunc(u.Regions, func(r api.RegionShare) bool { return r.Failing }):
+	case api.TroubleFailingRegion:
 		return failingRegion
-	case hasUnhealthy:
+	case api.TroubleImpaired:
 		return impaired
 	}
 	return noTrouble
+}
+
+func endpointTrouble(e api.Endpoint) trouble { return rankOf(e.Trouble) }
+func upstreamTrouble(u api.Upstream) trouble { return rankOf(u.Trouble) }
+
+// addMissingTrouble fills in the trouble that a node of 0.10.0 does not report.
+func addMissingTrouble(upstreams []api.Upstream) {
+	for i := range upstreams {
+		if upstreams[i].Trouble == "" {
+			status.MarkTrouble(&upstreams[i])
+		}
+	}
 }
 
 // printNodeProblems prints what is wrong with the node itself.

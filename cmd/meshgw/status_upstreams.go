@@ -28,6 +28,7 @@ func showUpstream(ctx context.Context, w io.Writer, client *api.Client, name, fo
 		return printJSON(w, all[i])
 	}
 	t := newTable(w)
+	addMissingTrouble(all)
 	printUpstreams(t, all[i:i+1], time.Now())
 	if err := t.Flush(); err != nil {
 		return err

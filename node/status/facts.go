@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/internal/telemetry/limitwaits"
 	"github.com/meshgw/meshgw/node/certificates"
@@ -213,8 +212,7 @@ func factsOfUpstream(
 	}
 	for _, e := range u.Endpoints {
 		sick.Total[e.Region]++
-		isResting := e.State == dataplane.Asleep || e.State == dataplane.Starting || e.State == stateStandby
-		if !e.Healthy && !isResting {
+		if e.Trouble != "" {
 			e.Verdicts = nil // each node reports its own
 			sick.Bad = append(sick.Bad, e)
 		}

@@ -53,6 +53,7 @@ func (rep *Reporter) eachUpstream(closed []doctor.ClosedRegion) iter.Seq[api.Ups
 				markStandby(endpoints)
 			}
 			u.Endpoints = endpoints
+			MarkTrouble(&u)
 			if !yield(u) {
 				return
 			}
@@ -150,7 +151,7 @@ func splitReason(text string) (ruledOutBy, failure string) {
 const stateStandby = "standby"
 
 func markStandby(endpoints []api.Endpoint) {
-	if !slices.ContainsFunc(endpoints, func(e api.Endpoint) bool { return e.Healthy && e.Weight > 0 }) {
+	if !slices.ContainsFunc(endpoints, isInService) {
 		return
 	}
 	for i := range endpoints {

@@ -21,6 +21,7 @@ import (
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/node/admin"
+	"github.com/meshgw/meshgw/node/status"
 	nodetraffic "github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -53,6 +54,7 @@ func (n *pageNode) Status() api.Status {
 			}
 			u.Endpoints = append(u.Endpoints, endpoint)
 		}
+		status.MarkTrouble(&u)
 		s.Upstreams = append(s.Upstreams, u)
 	}
 	return s

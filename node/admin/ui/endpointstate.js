@@ -1,11 +1,11 @@
-// Tells endpoints that are broken from endpoints that are meant to be out of service, and says why.
+// Describes the state of an endpoint. The node decides whether the endpoint is in trouble.
 
 import { few, lasting } from "./format.js";
 import { isFailing } from "./harm.js";
 
 export const isResting = (e) => e.state === "asleep" || e.state === "starting"; // until requests need it
 export const isStandby = (e) => e.state === "standby"; // a replica, which is meant to fail its strict health check
-export const isOut = (e) => !e.healthy && e.weight > 0 && !isResting(e) && !isStandby(e);
+export const isOut = (e) => e.trouble === "out_of_service";
 
 // failsRequests reports whether an endpoint is in service although its rates show harm to clients.
 export const failsRequests = (e, rates) => e.healthy && e.weight > 0 && isFailing(rates?.errors, rates?.rps);

@@ -39,8 +39,7 @@ const hasProblem = (u) => u.refused > 0 || u.pending > 0 || u.regions.some((r) =
 // isHarmful reports whether requests for an upstream fail or are rejected, or none of its endpoints can take them.
 function isHarmful(u) {
   const now = traffic.of(u.name);
-  const isDown = u.endpoints.some(isOut) && !u.endpoints.some((e) => e.healthy && e.weight > 0);
-  return isDown || u.refused > 0 || isFailing(now?.errors, now?.rps);
+  return u.trouble === "out_of_service" || u.trouble === "rejecting" || isFailing(now?.errors, now?.rps);
 }
 
 // troubleOf returns the signs of trouble of an upstream, the most serious first. A few errors are normal.
