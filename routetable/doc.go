@@ -6,6 +6,7 @@
 //   - validate: how objects are checked, and the problems and warnings that they get.
 //   - table: the compiled Table.
 //   - route: a route and its actions.
+//   - keys: one row for each key of a route, which says where the key may be used.
 //   - match: finding the route of a request.
 //   - rewrite: changes to paths, headers and cookies.
 //   - template: texts with placeholders.

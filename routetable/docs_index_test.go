@@ -20,63 +20,62 @@ type guide struct {
 	paths string // such as routes.auth.jwt, separated by spaces
 }
 
-// guides returns the guides that the index of keys links to. A key that is not listed has the guide of the block
-// around it, except for the keys of a route or an upstream itself.
+// guides returns the guides that the index of keys links to. The keys of a route itself name their guides in keys.go.
+// Any other key that is not listed has the guide of the block around it, except for the keys of an upstream itself.
 func guides() []guide {
 	return []guide{
-		{"Routing", "routing.md", "routes routes.name routes.hosts routes.match routes.upstream routes.respond"},
-		{"Which route answers", "routing.md#which-route-answers", "routes.precedence routes.created"},
-		{"How paths are normalized", "routing.md#how-paths-are-normalized", "routes.encoded_slashes routes.leading_slashes"},
-		{"Listeners", "routing.md#listeners", "listeners routes.listeners"},
-		{"Rewrites, redirects and headers", "rewrites.md", "routes.rewrite routes.redirect routes.request_headers routes.response_headers " +
-			"routes.response_cookies routes.response_location routes.underscores_in_headers upstreams.host_header"},
-		{"Compression", "compression.md", "routes.compress"},
-		{"Uploads", "uploads.md", "routes.max_body routes.buffer_body"},
-		{"Static files", "static-files.md", "routes.files routes.accel_redirect"},
-		{"Error pages", "error-pages.md", "routes.error_pages"},
-		{"Response cache", "cache.md", "routes.cache"},
-		{"Response aggregation", "aggregation.md", "routes.gather"},
-		{"WebSocket, HTTP/2 and gRPC", "websocket-and-grpc.md", "routes.upgrade upstreams.protocol"},
-		{"Protocol details", "reference/protocols.md", "routes.webdav_destination"},
+		{"Routing", "routing.md", "routes"},
+		{"Which route answers", "routing.md#which-route-answers", ""},
+		{"How paths are normalized", "routing.md#how-paths-are-normalized", ""},
+		{"Listeners", "routing.md#listeners", "listeners"},
+		{"Rewrites, redirects and headers", "rewrites.md", "upstreams.host_header"},
+		{"Compression", "compression.md", ""},
+		{"Uploads", "uploads.md", ""},
+		{"Static files", "static-files.md", ""},
+		{"Error pages", "error-pages.md", ""},
+		{"Response cache", "cache.md", ""},
+		{"Response aggregation", "aggregation.md", ""},
+		{"WebSocket, HTTP/2 and gRPC", "websocket-and-grpc.md", "upstreams.protocol"},
+		{"Protocol details", "reference/protocols.md", ""},
 		{"HTTP/3", "http3.md", "listeners.http3"},
 		{"TCP routes", "tcp.md", "listeners.protocol upstreams.proxy_protocol upstreams.tcp_keepalive"},
-		{"HTTPS", "https.md", "routes.tls routes.allow_http listeners.tls"},
-		{"Customers' domains", "customer-domains.md", "routes.tls_ask"},
+		{"HTTPS", "https.md", "listeners.tls"},
+		{"Customers' domains", "customer-domains.md", ""},
 		{"Behind a load balancer", "behind-a-load-balancer.md", "routes.respond.monitor"},
 
 		{"Upstreams", "upstreams.md", "upstreams upstreams.name upstreams.endpoints upstreams.tls upstreams.keepalive"},
 		{"Load balancing", "load-balancing.md", "upstreams.balance upstreams.endpoints.backup upstreams.endpoints.keep_sessions"},
 		{"Health checks", "health-checks.md", "upstreams.health_check upstreams.circuit_breaker upstreams.outlier " +
 			"upstreams.endpoints.check_port upstreams.endpoints.skip_check"},
-		{"Timeouts and retries", "timeouts.md", "routes.timeouts routes.retries upstreams.timeouts upstreams.retries"},
+		{"Timeouts and retries", "timeouts.md", "upstreams.timeouts upstreams.retries"},
 		{"Queues of endpoints", "reference/load-balancing.md", "upstreams.max_connections upstreams.max_pending"},
 		{"Failover", "failover.md", "upstreams.failover"},
 		{"Scale to zero", "scale-to-zero.md", "upstreams.on_demand"},
 		{"Outside APIs", "outside-apis.md", "upstreams.credentials"},
 
-		{"Authentication", "authentication.md", "routes.auth routes.satisfy routes.tenants tenants"},
+		{"Authentication", "authentication.md", "tenants"},
 		{"Client certificates", "authentication.md#client-certificates", "listeners.tls.client_ca listeners.tls.host_client_cas " +
 			"listeners.tls.client_cert_required listeners.tls.any_client_cert listeners.tls.client_crl listeners.tls.host_client_crls"},
 		{"Single sign-on", "login.md", "routes.auth.login routes.auth.introspect"},
 		{"Forward auth", "forward-auth.md", "routes.auth.forward"},
 		{"MCP servers", "authentication.md#protect-an-mcp-server", "routes.auth.jwt.resource_metadata routes.auth.introspect.resource_metadata"},
-		{"CORS and IP lists", "cors-and-ip-lists.md", "access routes.allow routes.deny routes.cors"},
+		{"CORS and IP lists", "cors-and-ip-lists.md", "access"},
 
-		{"Rate limiting", "limits.md", "limits routes.limits tenants.limits"},
+		{"Rate limiting", "limits.md", "limits tenants.limits"},
 		{"Counting by status", "counting-by-status.md", "limits.count"},
 		{"Token limits", "token-limits.md", "limits.cost limits.weights limits.reserve_max_tokens limits.reserve_output_tokens limits.include_usage"},
-		{"Rate limit service for Envoy", "envoy.md", "routes.rate_limits limits.descriptor"},
-		{"Overload and memory", "memory.md", "routes.priority tenants.priority"},
-		{"Sell an API", "sell-an-api.md", "routes.plans tenants.plan limits.plan_rates"},
+		{"Rate limit service for Envoy", "envoy.md", "limits.descriptor"},
+		{"Overload and memory", "memory.md", "tenants.priority"},
+		{"Sell an API", "sell-an-api.md", "tenants.plan limits.plan_rates"},
 		{"Monthly quotas", "monthly-quotas.md", "limits.plan_overage"},
-		{"Cells and data residency", "cells.md", "routes.cell_upstreams routes.plan_upstreams tenants.cell tenants.regions"},
+		{"Cells and data residency", "cells.md", "tenants.cell tenants.regions"},
 
 		{"Canary rollouts", "canary-rollouts.md", "trial"},
-		{"Traffic splitting", "canary-rollouts.md#split-traffic-by-weight", "routes.split"},
-		{"Mirroring", "canary-rollouts.md#mirror-requests", "routes.mirror routes.mirrors"},
-		{"Logs, metrics and traces", "observability.md", "routes.access_log"},
+		{"Traffic splitting", "canary-rollouts.md#split-traffic-by-weight", ""},
+		{"Mirroring", "canary-rollouts.md#mirror-requests", ""},
+		{"Logs, metrics and traces", "observability.md", ""},
 		{"Back up and restore", "backup.md", "owners"},
-		{"Warnings", "reference/warnings.md", "routes.ignore_warnings upstreams.ignore_warnings limits.ignore_warnings"},
+		{"Warnings", "reference/warnings.md", "upstreams.ignore_warnings limits.ignore_warnings"},
 	}
 }
 
@@ -86,9 +85,14 @@ func guideOf(path []string) (guide, bool) {
 	if path[0] == "routes" || path[0] == "upstreams" {
 		shortest = min(2, len(path))
 	}
+	ofRouteKey := map[string]string{}
+	for _, key := range allRouteKeys() {
+		ofRouteKey["routes."+key.Name] = key.Guide
+	}
 	for n := len(path); n >= shortest; n-- {
+		at := strings.Join(path[:n], ".")
 		for _, g := range all {
-			if slices.Contains(strings.Fields(g.paths), strings.Join(path[:n], ".")) {
+			if slices.Contains(strings.Fields(g.paths), at) || g.link == ofRouteKey[at] {
 				return g, true
 			}
 		}
@@ -145,7 +149,7 @@ func TestTheReferenceHasAnIndexOfAllKeys(t *testing.T) {
 		}
 		g, found := guideOf(e.path)
 		if !found {
-			t.Errorf("the key %s has no guide: add it to guides in docs_index_test.go", strings.Join(e.path, "."))
+			t.Errorf("the key %s has no guide: add the key, or the guide that its row in keys.go names, to guides in docs_index_test.go", strings.Join(e.path, "."))
 		}
 		place := "top level"
 		if e.parent() != "" {

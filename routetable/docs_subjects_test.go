@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // A subject is a group of keys that the reference describes together.
@@ -17,17 +19,7 @@ type subject struct {
 // the digest of a table depends on their order. Other types are described in the order of their fields.
 func subjects() map[string][]subject {
 	return map[string][]subject{
-		"Route": {
-			{"Name and matching", "name hosts match listeners precedence created encoded_slashes leading_slashes ignore_warnings"},
-			{"Actions", "upstream split cell_upstreams plan_upstreams redirect respond files gather rate_limits"},
-			{"HTTPS", "tls tls_ask allow_http"},
-			{"Access control", "allow deny auth satisfy tenants plans cors"},
-			{"Limits and overload", "limits max_body priority"},
-			{"Changing requests", "rewrite request_headers underscores_in_headers webdav_destination"},
-			{"Forwarding", "timeouts retries buffer_body upgrade mirror mirrors"},
-			{"Changing and caching responses", "response_headers response_cookies response_location accel_redirect compress cache error_pages"},
-			{"Logging", "access_log"},
-		},
+		"Route": routeSubjects(),
 		"Upstream": {
 			{"Name and endpoints", "name endpoints protocol on_demand ignore_warnings"},
 			{"Load balancing and regions", "balance failover"},
@@ -49,6 +41,17 @@ func subjects() map[string][]subject {
 		"Rewrite":     {{keys: "path path_prefix path_template path_format query host"}},
 		"Sticky":      {{keys: "cookie domain path max_age same_site header"}},
 	}
+}
+
+func routeSubjects() (all []subject) {
+	for _, s := range routetable.KeySubjects {
+		var names []string
+		for _, key := range s.Keys {
+			names = append(names, key.Name)
+		}
+		all = append(all, subject{s.Title, strings.Join(names, " ")})
+	}
+	return all
 }
 
 // fieldsIn returns the fields of typ that belong to the subject, in its order.
@@ -78,6 +81,9 @@ func orderedFields(typ reflect.Type) (fields []reflect.StructField) {
 func TestTheReferencePutsEveryKeyUnderOneSubject(t *testing.T) {
 	t.Parallel()
 	for _, b := range allBlocks() {
+		if b.typ == reflect.TypeFor[routetable.Route]() {
+			continue // TestEveryKeyOfARouteHasOneRow checks its keys
+		}
 		listed := map[string]int{}
 		for _, f := range orderedFields(b.typ) {
 			listed[f.Name]++

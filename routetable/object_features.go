@@ -141,8 +141,8 @@ func (v *validator) features(r *Route) {
 // rejectForwardingKeys reports the keys that have no effect, because the route's action forwards no request.
 func (v *validator) rejectForwardingKeys(r *Route, action, reason string) {
 	for _, key := range r.forwardingKeys() {
-		if key.isSet && !key.hasOwnError {
-			v.errorf(key.name, "cannot be combined with %s: %s", action, reason)
+		if !r.hasOwnError(key) {
+			v.errorf(key, "cannot be combined with %s: %s", action, reason)
 		}
 	}
 }

@@ -3,9 +3,7 @@ package routetable
 import (
 	"fmt"
 	"iter"
-	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/routetable/check"
@@ -19,28 +17,13 @@ const (
 	maxKeepAliveProbes = 127
 )
 
-// httpKeys returns the keys of the route that only HTTP can use. It knows the keys that TCP can use, so that a new key
-// is rejected until TCP routes support it.
+// httpKeys returns the keys of the route that only HTTP can use. A new key is among them until TCP routes support it.
 func (r *Route) httpKeys() []string {
-	keys := keysExcept("", r, "name", "hosts", "listeners", "tls", "upstream", "split", "limits", "allow", "deny",
-		"priority", "timeouts", "created", "ignore_warnings")
+	keys := r.KeysWithout(OverTCP)
 	for i := range r.Split {
 		keys = append(keys, keysExcept(check.Element("split", i)+".", &r.Split[i], "upstream", "weight")...)
 	}
 	return append(keys, keysExcept("timeouts.", r.Timeouts, "idle")...)
-}
-
-// keysExcept returns the keys that are set in object and are not allowed, each after prefix. object may be nil.
-func keysExcept[T any](prefix string, object *T, allowed ...string) (keys []string) {
-	if object == nil {
-		return nil
-	}
-	for field, value := range reflect.ValueOf(object).Elem().Fields() {
-		if key, _, _ := strings.Cut(field.Tag.Get("json"), ","); !value.IsZero() && !slices.Contains(allowed, key) {
-			keys = append(keys, prefix+key)
-		}
-	}
-	return keys
 }
 
 // allUpstreams yields the field and the name of each upstream that the route refers to.

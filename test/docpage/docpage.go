@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-//go:generate go test -p 1 . ../../cmd/meshgw ../../dataplane ../../node ../../node/settings ../../routetable -run "Reference|SettingsPage|SchemaAgreesWithSpec" -update
+//go:generate go test -p 1 . ../../cmd/meshgw ../../dataplane ../../node ../../node/settings ../../routetable -run "Reference|SettingsPage|SchemaAgreesWithSpec|StepsOfAllKeys" -update
 
 // The OpenAPI description and the definition of the kind Policy are made from the schema, so they are written afterwards.
 //go:generate go test ../../node/admin/openapi -update

@@ -2,7 +2,7 @@
 
 import { el } from "./dom.js";
 
-// The keys of a route by step. A key that is not listed here is shown in a last step.
+// The keys of a route by step, which go generate writes from routetable/keys.go. Other keys are shown in a last step.
 const steps = [
   ["Match", ["listeners", "tls", "allow_http", "hosts", "match", "precedence", "encoded_slashes", "leading_slashes"]],
   ["Check access", ["priority", "deny", "allow", "cors", "max_body", "auth", "satisfy", "tenants", "plans"]],

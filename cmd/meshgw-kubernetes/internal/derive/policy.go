@@ -294,23 +294,15 @@ func validate(field string, o routetable.Object) *problem {
 
 // applyTo applies a valid policy's settings to a route, except for the guards. The route's own settings take precedence.
 func (p *ourPolicy) applyTo(r *routetable.Route, plan *Plan) {
-	r.Limits = p.route.Limits
-	r.Compress = p.route.Compress
-	r.EncodedSlashes = p.route.EncodedSlashes
-	r.ErrorPages = p.route.ErrorPages
-	r.Upgrade = p.route.Upgrade
-	if r.Upstream != "" || len(r.Split) > 0 { // the Policy of a Gateway also applies to its redirects
-		r.Cache = p.route.Cache
-		r.BufferBody = p.route.BufferBody
-	}
 	if p.route.MaxBody != nil {
-		r.MaxBody = p.route.MaxBody
+		r.MaxBody = nil // the route has only the Gateway API's default, which is no limit
 	}
-	if r.Timeouts == nil {
-		r.Timeouts = p.route.Timeouts
-	}
-	if r.Retries == nil {
-		r.Retries = p.route.Retries
+	forwards := r.Upstream != "" || len(r.Split) > 0 // the Policy of a Gateway also applies to its redirects
+	for _, key := range routetable.RouteKeys(routetable.InPolicy) {
+		isUsable := forwards || !key.Has(routetable.NeedsUpstream)
+		if isUsable && !key.Has(routetable.Guard) && !key.IsSet(r) {
+			key.Copy(r, &p.route)
+		}
 	}
 	p.addLimits(plan)
 }

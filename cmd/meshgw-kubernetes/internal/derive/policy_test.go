@@ -179,6 +179,16 @@ func TestEachKeyOfAPolicyHolds(t *testing.T) {
 	}
 }
 
+func TestARedirectGetsNoKeysOfAPolicyThatNeedAnUpstream(t *testing.T) {
+	t.Parallel()
+	c := shop(t, `{metadata: {name: cart, namespace: shop}, spec: {parentRefs: [{name: web}], rules: [{filters: [{type: RequestRedirect, requestRedirect: {scheme: https}}]}]}}`)
+	c.Policies = []policy.Policy{policyFor(t, "r", "HTTPRoute", "cart", `route: {cache: {}, timeouts: {request: 5s}, retries: {attempts: 3}, encoded_slashes: keep}`)}
+	r := from(t, c).Table.Routes[0]
+	if r.Redirect == nil || r.EncodedSlashes != "keep" || r.Cache != nil || r.Timeouts != nil || r.Retries != nil {
+		t.Errorf("got %+v, want a redirect with only the Policy's encoded_slashes", r)
+	}
+}
+
 // Whether a health check goes with an upstream depends on its protocol, which the Service says.
 func TestAHealthCheckByGRPCNeedsHTTP2(t *testing.T) {
 	t.Parallel()

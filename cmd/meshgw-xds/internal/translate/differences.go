@@ -126,9 +126,7 @@ func (d *differences) addRetries(s *routetable.CompiledUpstream, written, ofRout
 // routeDifferences returns the differences of a route that clients follow.
 func routeDifferences(r *routetable.CompiledRoute) []Difference {
 	d := differences{object: "route/" + r.Name}
-	d.addOthers("", r.Spec,
-		"name", "hosts", "match", "listeners", "tls", "upstream", "split", "retries", "created", "precedence",
-		"ignore_warnings", "allow_http")
+	d.addOthers("", r.Spec, routetable.RouteKeyNames(routetable.GRPCApplies)...)
 	for _, share := range r.Spec.Split {
 		d.addOthers("split.", share, "upstream", "weight")
 	}

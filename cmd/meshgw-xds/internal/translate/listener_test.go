@@ -130,6 +130,20 @@ func TestCallsFollowTheRoutesThatNodesFollow(t *testing.T) {
 	}
 }
 
+// The refusal has no case of its own for satisfy, so that key without auth takes the place of a new key.
+func TestAKeyIsRefusedUnlessItsRowLetsClientsFollow(t *testing.T) {
+	t.Parallel()
+	table := compile(t, `
+upstreams: [{name: up, endpoints: ["http://10.0.0.1"]}]
+routes: [{name: r, hosts: [api.example.com], upstream: up}]`)
+	table.CompiledRoute("r").Spec.Satisfy = "all"
+	m := translate.Mesh{Table: table, Upstreams: map[string]*translate.Upstream{"up": {CompiledUpstream: table.CompiledUpstream("up")}}}
+	want := translate.Refusal{Route: "r", Code: codes.Unimplemented, Reason: "it has satisfy"}
+	if got := m.Target("api.example.com").Refusals; len(got) != 1 || got[0] != want {
+		t.Errorf("got the refusals %v, want %v", got, want)
+	}
+}
+
 func TestWhatClientsCannotDoIsRefused(t *testing.T) {
 	t.Parallel()
 	for settings, want := range map[string]codes.Code{

@@ -50,6 +50,10 @@ func (m *Mesh) refusal(c *candidate) *Refusal {
 	case r.RequestHeaders != nil:
 		return because(codes.Unimplemented, "it changes request headers")
 	}
+	// A key that has no case above may protect the upstream, unless its row says otherwise.
+	if keys := r.Spec.KeysWithout(routetable.GRPCApplies | routetable.GRPCIgnores); len(keys) > 0 {
+		return because(codes.Unimplemented, "it has "+keys[0])
+	}
 	for _, t := range r.Targets {
 		if t.Rule != nil && t.Rule.RequestHeaders != nil {
 			return because(codes.Unimplemented, "it changes request headers")

@@ -2,13 +2,15 @@
 // lists, and the API server enforces it.
 package policykeys
 
-// Route returns the route keys that a Policy may set. None of them selects hosts, paths, listeners, endpoints, priority
-// or files. Headers, redirects, mirrors and CORS are left out because the Gateway API has filters for them.
+import (
+	"slices"
+
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// Route returns the route keys that a Policy may set, in alphabetical order.
 func Route() []string {
-	return []string{
-		"allow", "auth", "buffer_body", "cache", "compress", "deny", "encoded_slashes", "error_pages",
-		"limits", "max_body", "retries", "satisfy", "tenants", "timeouts", "upgrade",
-	}
+	return slices.Sorted(slices.Values(routetable.RouteKeyNames(routetable.InPolicy)))
 }
 
 // Upstream returns the upstream keys that a Policy may set. TLS is configured with a BackendTLSPolicy instead.
