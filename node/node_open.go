@@ -4,9 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
-	"time"
 
-	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/gossip/retiredkeys"
@@ -38,7 +36,6 @@ import (
 	"github.com/meshgw/meshgw/node/status"
 	"github.com/meshgw/meshgw/node/tenants/usage"
 	"github.com/meshgw/meshgw/quota"
-	"github.com/meshgw/meshgw/routetable"
 )
 
 // meshRef refers to the mesh before it exists. gossip.New needs the node's states and services, and these in turn use
@@ -124,7 +121,7 @@ func (n *Node) open(queries map[string]func([]byte) []byte, services map[string]
 		PushRequests: func() { n.mesh.Push(rotationState) },
 		Call:         n.mesh.Call,
 	})
-	n.routes.Start(n.tableHooks())
+	n.routes.Start(tableNode{n}, tableMesh{n.members, n}, n.trialRoutes())
 	n.tableListeners.Start(n.plane, n.report.Publish)
 	n.connectEnrollment(enrollment)
 	return nil
@@ -137,15 +134,13 @@ func (n *Node) loadStates() (err error) {
 	cfg := &n.self.Config
 	n.tenants = newTenants(n)
 	n.routes, err = routes.Open(routes.Config{
-		Node:        cfg.Node.Name,
-		File:        cfg.RoutesFile,
-		Upstream:    cfg.Upstream,
-		Alone:       members.IsAlone(&self.Node),
-		Now:         self.Now,
-		Unsupported: dataplane.Unsupported,
-		Lacks: func(rules []*routetable.CompiledRoute, upstreams []*routetable.CompiledUpstream) []api.Mistake {
-			return n.needs.lacks(rules, upstreams)
-		},
+		Node:          cfg.Node.Name,
+		File:          cfg.RoutesFile,
+		Upstream:      cfg.Upstream,
+		Alone:         members.IsAlone(&self.Node),
+		Now:           self.Now,
+		Unsupported:   dataplane.Unsupported,
+		Lacks:         tableNode{n}.Lacks,
 		Secret:        func() *quota.Secret { return n.limiter.Secret() },
 		StoredTenants: n.tenants,
 	}, self.Dir, self.Log)
@@ -320,31 +315,6 @@ func (n *Node) createDataPlane() {
 		SetRegions: n.sets.Regions,
 		Check:      n.plane.CheckLink,
 	}, n.self.Log)
-}
-
-// tableHooks returns what the route table needs from the other parts. Each provider fills in its own hooks.
-func (n *Node) tableHooks() routes.Hooks {
-	hooks := routes.Hooks{
-		Edited: func() {
-			n.states.Push(routesState)
-			n.convergence.Add(n.routes.Store().Table().Version(), time.Now())
-		},
-		Served:        n.tableServed,
-		ReportChanged: n.report.Publish,
-
-		MemberSynced:      n.mesh.Synced(routesState),
-		UnknownRegions:    n.unknownRegions,
-		AdminAddress:      func() string { return n.ports.Bound.Admin },
-		MissingSecrets:    n.secrets.Missing,
-		LacksForListeners: n.tableListeners.Lacks,
-		ExplainIntercept:  n.features.explain,
-		RedirectsToHTTPS:  httpsRedirect(n).Applies,
-	}
-	n.needs.fillHooks(&hooks)
-	n.members.FillHooks(&hooks)
-	n.startup.FillHooks(&hooks)
-	n.trialRoutes().FillHooks(&hooks)
-	return hooks
 }
 
 // trialRoutes returns the route table together with the checks and trials that involve the whole mesh.

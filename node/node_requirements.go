@@ -46,15 +46,6 @@ func newRequirements(
 	}
 }
 
-// fillHooks lets the route table check its routes against what this node has.
-func (r *requirements) fillHooks(hooks *routes.Hooks) {
-	hooks.Lacks = r.lacks
-	hooks.MissingFor = r.missingFor
-	hooks.MissingListener = r.missingListener
-	hooks.UnknownListeners = r.unknownListeners
-	hooks.NodeListeners = r.nodeListeners
-}
-
 // lacks returns what this node lacks for rules and upstreams that it does not serve yet.
 func (r *requirements) lacks(
 	rules []*routetable.CompiledRoute,
@@ -89,16 +80,6 @@ func (r *requirements) listenerNames() []string {
 	return names
 }
 
-// nodeListeners implements routes.Hooks.NodeListeners.
-func (r *requirements) nodeListeners() (own, elsewhere []string) {
-	for _, report := range r.members.Roster.Nodes() {
-		if report.ID != r.self.Identity.ID {
-			elsewhere = append(elsewhere, strings.Split(report.Listeners, ",")...)
-		}
-	}
-	return r.self.Config.Listen.Names(), elsewhere
-}
-
 // unknownListeners returns a warning for each listener that a route names and no node has.
 func (r *requirements) unknownListeners(routes []routetable.Route) (warnings routetable.Problems) {
 	known := r.members.KnownListeners(r.self.Identity.ID, r.listenerNames())
@@ -125,13 +106,20 @@ func (r *requirements) unknownListeners(routes []routetable.Route) (warnings rou
 	return warnings
 }
 
-// missingFor returns a function that lists what a rule needs and cannot have now: credentials
-// that are not loaded, what features miss, and what ownSettingsMissingFor lists. Until then the rule
-// rejects such requests.
-func (r *requirements) missingFor() func(*routetable.CompiledRoute) []string {
+// missing returns a function that lists what a rule needs and cannot have now: credentials that are not loaded, what
+// features miss, what ownSettingsMissingFor lists, and a listener. Until then the rule rejects such requests.
+func (r *requirements) missing() func(*routetable.CompiledRoute) []api.Pending {
 	settings := r.ownSettingsMissingFor()
-	return func(rule *routetable.CompiledRoute) []string {
-		return slices.Concat(r.credentials.MissingFor(rule), r.features.missing(rule), settings(rule))
+	listener := r.missingListener()
+	return func(rule *routetable.CompiledRoute) (all []api.Pending) {
+		for _, reason := range slices.Concat(r.credentials.MissingFor(rule), r.features.missing(rule), settings(rule)) {
+			all = append(all, api.Pending{Kind: "route", Name: rule.Name, Reason: reason, Code: api.PendingLacksInput})
+		}
+		if err := listener(rule); err != nil {
+			reason := err.Error()
+			all = append(all, api.Pending{Kind: "route", Name: rule.Name, Reason: reason, Code: api.PendingNoListener})
+		}
+		return all
 	}
 }
 
@@ -192,9 +180,4 @@ func (n *Node) knownRegions() regions.Known {
 		}
 	}
 	return known
-}
-
-// unknownRegions implements routes.Hooks.UnknownRegions.
-func (n *Node) unknownRegions(spec *routetable.Spec) routetable.Problems {
-	return n.knownRegions().Warnings(spec)
 }

@@ -80,7 +80,7 @@ func TestWhichNodeAppliesItsRouteFile(t *testing.T) {
 		"a is not a gateway":           {map[string]roster.Report{"c": none}, []gossip.Member{{Name: "a", Status: api.MemberAlive}, b, c}, true, "a has not reported"},
 	} {
 		m := testMembers(t, tt.reports, tt.members...)
-		if got := m.mayApplyFile(); got != tt.mayApply {
+		if got := m.MayApplyFile(); got != tt.mayApply {
 			t.Errorf("%s: may apply: %v", name, got)
 		}
 		if got := m.ExpectedTable([]string{"a", "c"}); (got == "") != (tt.expected == "") || !strings.Contains(got, tt.expected) {
@@ -125,11 +125,11 @@ func TestServedTablesLeaveOutNodesThatLeft(t *testing.T) {
 		t.Errorf("got %+v", tables)
 	}
 	for file, watched := range map[string]bool{"/routes.yaml": true, "/stopped.yaml": true, "/gone.yaml": false, "/other.yaml": false} {
-		if m.watchedElsewhere(file) != watched {
+		if m.WatchedElsewhere(file) != watched {
 			t.Errorf("%s: want %v", file, watched)
 		}
 	}
-	if files := m.watchedFiles(); len(files) != 1 || files["/routes.yaml"] != "a" {
+	if files := m.WatchedFiles(); len(files) != 1 || files["/routes.yaml"] != "a" {
 		t.Errorf("got %v", files)
 	}
 }

@@ -7,21 +7,12 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/node/members/roster"
-	"github.com/meshgw/meshgw/node/routes"
 	"github.com/meshgw/meshgw/node/routes/drift"
 )
 
-// FillHooks lets the route table know what the other nodes report.
-func (m *List) FillHooks(hooks *routes.Hooks) {
-	hooks.WatchedFiles = m.watchedFiles
-	hooks.WatchedElsewhere = m.watchedElsewhere
-	hooks.IsSetAside = m.haveSetAside
-	hooks.MayApplyFile = m.mayApplyFile
-}
-
-// mayApplyFile reports whether this node comes first by name among the live nodes that have
+// MayApplyFile reports whether this node comes first by name among the live nodes that have
 // a route file to apply.
-func (m *List) mayApplyFile() bool {
+func (m *List) MayApplyFile() bool {
 	for _, info := range m.All() {
 		switch {
 		case !info.Member.Node || !info.Alive():
@@ -56,8 +47,8 @@ func (m *List) ExpectedTable(names []string) string {
 	return ""
 }
 
-// watchedFiles returns for each route file the first live node, by name, that watches it.
-func (m *List) watchedFiles() map[string]string {
+// WatchedFiles returns for each route file the first live node, by name, that watches it.
+func (m *List) WatchedFiles() map[string]string {
 	files := map[string]string{}
 	for _, info := range m.All() {
 		file := info.Report.Routes.File
@@ -68,9 +59,9 @@ func (m *List) watchedFiles() map[string]string {
 	return files
 }
 
-// watchedElsewhere reports whether another node watches a route file, or may do so: it has not
+// WatchedElsewhere reports whether another node watches a route file, or may do so: it has not
 // reported yet, or it has failed or was stopped and may return with that file.
-func (m *List) watchedElsewhere(file string) bool {
+func (m *List) WatchedElsewhere(file string) bool {
 	peers := m.mesh.Peers() // a node that was stopped is one of them for ten minutes
 	return slices.ContainsFunc(m.All(), func(info Info) bool {
 		isThisPeer := func(p gossip.Peer) bool { return p.Name == info.Member.Name }
@@ -83,15 +74,15 @@ func (m *List) watchedElsewhere(file string) bool {
 
 // WatchedFileNames returns the route files in the form NODE:FILE.
 func (m *List) WatchedFileNames() (all []string) {
-	for file, node := range m.watchedFiles() {
+	for file, node := range m.WatchedFiles() {
 		all = append(all, node+":"+file)
 	}
 	slices.Sort(all)
 	return all
 }
 
-// haveSetAside reports whether a node has set this version of the table aside, because it ended its process.
-func (m *List) haveSetAside(version string) bool {
+// IsSetAside reports whether a node has set this version of the table aside, because it ended its process.
+func (m *List) IsSetAside(version string) bool {
 	return slices.ContainsFunc(m.Roster.Nodes(), func(n roster.Report) bool { return n.Routes.SetAside == version })
 }
 

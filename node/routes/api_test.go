@@ -42,7 +42,7 @@ func TestIfMatchIsAnETagOrAVersion(t *testing.T) {
 
 func TestADocumentIsNeverOlderThanItsVersion(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	const versions = 100
 	var editor sync.WaitGroup
 	defer editor.Wait()
@@ -66,7 +66,7 @@ func TestADocumentIsNeverOlderThanItsVersion(t *testing.T) {
 
 func TestAnEditWarnsOfRoutesThatNeverRespond(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	const wide, narrow = "routes: [{name: wide, match: [{path_regex: '/.*'}], respond: {status: 200}}]", "routes:\n- {name: narrow, match: [{path_prefix: /a}], respond: {status: 200}}"
 	for _, tt := range []struct{ text, want string }{{wide, ""}, {narrow, `never gets a request: route "wide" gets them all`}} {
 		applied, err := r.Apply(t.Context(), []byte(tt.text), api.ApplyOptions{})
@@ -104,7 +104,7 @@ func TestHistorySaysWhichVersionARollbackRestored(t *testing.T) {
 
 func TestAURLInAnEditCannotReplaceTheUpstreamOfAnotherRoute(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	const pay = "{upstreams: {name: api, endpoints: '127.0.0.1:1'}, routes: {name: pay, upstream: api}}"
 	if _, err := r.Apply(t.Context(), []byte(pay), api.ApplyOptions{}); err != nil {
 		t.Fatal(err)

@@ -51,7 +51,7 @@ func problemStatus(err error) int {
 
 func TestACheckedApplyKeepsAnEditThatWasMadeDuringTheCheck(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	applied, err := r.ApplyChecked(t.Context(), documentOf("checked"), api.ApplyOptions{}, func([]byte) error {
 		mustApply(t, r, documentOf("meanwhile"), api.ApplyOptions{})
 		return nil
@@ -63,7 +63,7 @@ func TestACheckedApplyKeepsAnEditThatWasMadeDuringTheCheck(t *testing.T) {
 
 func TestTheConditionOfACheckedApplyMustStillHoldAfterTheCheck(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	first := mustApply(t, r, documentOf("first"), api.ApplyOptions{})
 	o := api.ApplyOptions{IfMatch: api.ETag(first.Version, first.Digest)}
 	_, err := r.ApplyChecked(t.Context(), documentOf("checked"), o, func([]byte) error {
@@ -119,7 +119,7 @@ func TestASavedChangeOfAnotherNodeSurvivesADamagedSnapshot(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	r := livesIn(t, dir, new(bytes.Buffer))
-	other := openIn(t, "", Hooks{})
+	other := openIn(t, "", fakeNode{})
 	for _, route := range []string{"first", "second"} {
 		mustApply(t, other, documentOf(route), api.ApplyOptions{})
 		delta, err := other.store.Delta(r.store.Digest())
@@ -147,7 +147,7 @@ func TestAMergeRightAfterAnEditIsSaved(t *testing.T) {
 	dir := t.TempDir()
 	r := livesIn(t, dir, new(bytes.Buffer))
 	mustApply(t, r, documentOf("edited"), api.ApplyOptions{})
-	other := openIn(t, "", Hooks{})
+	other := openIn(t, "", fakeNode{})
 	if err := other.store.Restore(r.store.Snapshot()); err != nil {
 		t.Fatal(err)
 	}
@@ -170,7 +170,7 @@ func TestAMergeRightAfterAnEditIsSaved(t *testing.T) {
 
 func TestAPartialApplyDeletesOnlyTheNamedObjectsOfItsController(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	mustApply(t, r, documentOf("a", "b", "c"), api.ApplyOptions{Source: "own"})
 	mustApply(t, r, documentOf("foreign"), api.ApplyOptions{Source: "other"})
 	mustApply(t, r, documentOf("manual"), api.ApplyOptions{})
@@ -199,7 +199,7 @@ func TestAPartialApplyDeletesOnlyTheNamedObjectsOfItsController(t *testing.T) {
 
 func TestAPartialApplyCannotDeleteAnUpstreamThatARouteUses(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	const file = "upstreams: [{name: cart, endpoints: ['http://127.0.0.1:1']}]\nroutes: [{name: cart, upstream: cart}]"
 	mustApply(t, r, []byte(file), api.ApplyOptions{Source: "own"})
 	o := api.ApplyOptions{Source: "own", Partial: true, Delete: "upstream/cart"}
@@ -214,7 +214,7 @@ func TestAPartialApplyCannotDeleteAnUpstreamThatARouteUses(t *testing.T) {
 
 func TestARejectedDeletionDoesNotBlameTheRouteFile(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	mustApply(t, r, documentOf("manual"), api.ApplyOptions{})
 	_, err := r.Apply(t.Context(), []byte("{}"), api.ApplyOptions{Source: "own", Partial: true, Delete: "route/manual"})
 	p, ok := errors.AsType[*api.Problem](err)

@@ -23,7 +23,7 @@ func TestTheCatchAllOfNginxIsRefused(t *testing.T) {
 		`listeners: {name: a, address: ":8000", hosts: _}`,
 	} {
 		for _, source := range []string{"", "cluster"} {
-			_, err := openIn(t, "", Hooks{}).Apply(t.Context(), []byte(doc), api.ApplyOptions{Source: source})
+			_, err := openIn(t, "", fakeNode{}).Apply(t.Context(), []byte(doc), api.ApplyOptions{Source: source})
 			if !strings.Contains(mistakesOf(err), catchAllAdvice) {
 				t.Errorf("%s from the source %q got %v", doc, source, err)
 			}
@@ -40,7 +40,7 @@ func TestTheCatchAllOfNginxIsRefused(t *testing.T) {
 
 func TestAStoredCatchAllOfNginxBlocksNoOtherChange(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	file, err := routefile.Decode(nil, routefile.Source{Data: []byte(withCatchAll)})
 	if err != nil {
 		t.Fatalf("programs cannot read a table with that host: %v", err)

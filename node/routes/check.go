@@ -145,9 +145,9 @@ func (r *Routes) lacks(spec *routetable.Spec) (problems []api.Mistake) {
 			})
 		}
 	}
-	problems = append(problems, r.hooks.Lacks(table.CompiledRoutes(), table.CompiledUpstreams())...)
+	problems = append(problems, r.node.Lacks(table.CompiledRoutes(), table.CompiledUpstreams())...)
 	if len(spec.Listeners) > 0 {
-		problems = append(problems, r.hooks.LacksForListeners(spec.Listeners)...)
+		problems = append(problems, r.node.LacksForListeners(spec.Listeners)...)
 	}
 	return problems
 }

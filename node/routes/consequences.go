@@ -29,7 +29,7 @@ func (r *Routes) orphanedRoutes(p *replica.PreparedEdit) (warnings routetable.Pr
 			}
 		}
 	}
-	inSettings := r.hooks.restriction().SettingsListeners
+	inSettings := r.restriction().SettingsListeners
 	for _, name := range deleted {
 		if routes := listedBy[name]; len(routes) > 0 && !slices.Contains(inSettings, name) {
 			warnings = append(warnings, routetable.Problem{
@@ -54,8 +54,8 @@ func (r *Routes) takenBack(p *replica.PreparedEdit, o api.ApplyOptions, err erro
 		return applied, err
 	}
 	warnings := slices.Concat(p.Warnings(), r.orphanedRoutes(p), r.tenantWarnings(p), r.restartedQuotas(p))
-	if next := p.Table(); next != nil && r.hooks.MissingSecrets != nil {
-		warnings = append(warnings, ofChanged(p, r.hooks.MissingSecrets(next))...)
+	if next := p.Table(); next != nil {
+		warnings = append(warnings, ofChanged(p, r.mesh.MissingSecrets(next))...)
 	}
 	shown := apiMistakes(warnings[:min(len(warnings), maxDiffs)])
 	applied.Warnings = append(applied.Warnings, shown...)

@@ -27,7 +27,7 @@ routes: [{name: shop, upstream: shop}]`, endpoint)
 		"the endpoint is replaced":       {endpoint: `"http://192.0.2.3"`},
 		"undrain":                        {endpoint: `"http://192.0.2.2"`, options: api.ApplyOptions{Message: "undrain http://192.0.2.2"}},
 	} {
-		r := openIn(t, "", Hooks{})
+		r := openIn(t, "", fakeNode{})
 		if _, err := r.Apply(t.Context(), file(`{url: "http://192.0.2.2", weight: 0}`), api.ApplyOptions{}); err != nil {
 			t.Fatal(err)
 		}

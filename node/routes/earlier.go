@@ -65,8 +65,8 @@ func (f *routeFile) mayReplace(e earlierFile) bool {
 		return !e.Released
 	}
 	select {
-	case <-f.routes.hooks.MemberSynced:
-		return f.routes.hooks.WatchedElsewhere != nil && !f.routes.hooks.WatchedElsewhere(truncate(e.Path))
+	case <-f.routes.mesh.MemberSynced():
+		return !f.routes.mesh.WatchedElsewhere(truncate(e.Path))
 	default:
 		return false
 	}

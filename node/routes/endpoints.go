@@ -101,10 +101,7 @@ func someNames(names []string) string {
 
 // adminEndpoints warns of each upstream of spec that leads to this node's admin port. next has these upstreams compiled.
 func (r *Routes) adminEndpoints(spec *routetable.Spec, next *routetable.Table) (warnings routetable.Problems) {
-	if r.hooks.AdminAddress == nil {
-		return nil
-	}
-	admin, err := netip.ParseAddrPort(r.hooks.AdminAddress())
+	admin, err := netip.ParseAddrPort(r.node.AdminAddress())
 	if err != nil {
 		return nil // the port is not open yet
 	}

@@ -26,7 +26,7 @@ func TestAFileThatMovesASharedUpstreamNamesTheOtherRoutes(t *testing.T) {
 		shop = "routes: [{name: api, hosts: shop.test, upstream: 'http://shop:1'}]"
 		blog = "upstreams: [{name: api, endpoints: 'http://blog:1'}]\nroutes: [{name: blog, hosts: blog.test, upstream: api}]"
 	)
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	for _, step := range []struct{ file, want string }{
 		{shop, ""},
 		{blog, "outside this file: api."},
@@ -55,7 +55,7 @@ func TestAnEndpointThatIsTheAdminPortGetsAWarning(t *testing.T) {
 		{"192.0.2.1:9901", "http://localhost:9901", false},
 		{"[::]:9901", "http://envoy.test:9901", false},
 	} {
-		r := openIn(t, "", Hooks{AdminAddress: func() string { return c.admin }})
+		r := openIn(t, "", fakeNode{adminAddress: func() string { return c.admin }})
 		got := warningsOfApply(t, r, "routes: [{name: a, upstream: '"+c.url+"'}]")
 		if strings.Contains(got, "is the admin port of node a") != c.isWarned {
 			t.Errorf("%s with the admin port %s: got %q", c.url, c.admin, got)

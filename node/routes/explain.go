@@ -23,10 +23,10 @@ import (
 // data plane.
 func (r *Routes) Explain(q api.ExplainRequest) (api.Explanation, error) {
 	e, err := r.ExplainBy(r.Table(), q)
-	if err != nil || r.hooks.ExplainTrial == nil {
+	if err != nil {
 		return e, err
 	}
-	return r.hooks.ExplainTrial(q, e)
+	return r.trials.ExplainTrial(q, e)
 }
 
 // ExplainBy is Explain by another table than the one in service.
@@ -67,14 +67,9 @@ func (r *Routes) explainMatch(table *routetable.Table, q api.ExplainRequest) (ap
 	if found.Route == "" {
 		e.Why = "no route matches"
 	}
-	if redirects := r.hooks.RedirectsToHTTPS; redirects != nil && redirects(table, request) {
-		e.Why += "; the request is redirected to HTTPS, because of --https-redirect or because the route asks for a login"
-	}
-	if r.hooks.ExplainIntercept != nil {
-		client, _ := netip.ParseAddr(q.Client) // ExplainTrial reports an invalid address
-		if text := r.hooks.ExplainIntercept(request.Host, request.Path, client.Unmap()); text != "" {
-			e.Why += "; " + text
-		}
+	client, _ := netip.ParseAddr(q.Client) // ExplainTrial reports an invalid address
+	for _, text := range r.node.ExplainIntercept(table, request, client.Unmap()) {
+		e.Why += "; " + text
 	}
 	if found.Broken != "" {
 		e.Why += "; it answers 503: " + found.Broken

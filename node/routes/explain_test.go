@@ -15,7 +15,7 @@ func TestExplainNamesTheClosestRouteFirstThoughAnotherMatches(t *testing.T) {
 		{Name: "post", Match: []routetable.Match{{Path: "/orders", Methods: []string{"POST"}}}, Respond: &routetable.Respond{Status: 200}},
 	}}
 	table, _ := routetable.Compile(spec)
-	var r Routes
+	r := Routes{node: unstarted{}, trials: unstarted{}}
 	r.active.Store(&served{table: table})
 	e, err := r.Explain(api.ExplainRequest{URL: "http://a.test/orders"})
 	if err != nil || e.Route != "all" || len(e.Near) != 2 || e.Near[0].Route != "post" {
@@ -29,7 +29,7 @@ func TestExplainSaysWhatBecomesOfAnEscapedSlash(t *testing.T) {
 		{Name: "all", Respond: &routetable.Respond{Status: 200}},
 	}}
 	table, _ := routetable.Compile(spec)
-	var r Routes
+	r := Routes{node: unstarted{}, trials: unstarted{}}
 	r.active.Store(&served{table: table})
 	for url, refused := range map[string]bool{"/kept/a%2fb": false, "/a%2fb": true, "/a": false} {
 		e, err := r.Explain(api.ExplainRequest{URL: url})

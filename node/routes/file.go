@@ -338,7 +338,7 @@ func (f *routeFile) applyChanges(read readFiles, file *routefile.File) error {
 	}
 	next.Unmatched = read.nothing
 	next.Tried = f.applied.Tried
-	if !p.NoChange() && f.applied.Path != "" && !f.routes.hooks.Synced() {
+	if !p.NoChange() && f.applied.Path != "" && !f.routes.mesh.Synced() {
 		next.Alone = p.Stamp().String()
 	}
 	f.setHidden(next.Objects, c.hidden)

@@ -25,8 +25,9 @@ func testConfig(file string) Config {
 // fileNode is the routes of a node that is alone and has a route file.
 type fileNode struct {
 	*Routes
-	t   *testing.T
-	dir string
+	t    *testing.T
+	dir  string
+	fake *fakeNode
 }
 
 func (n *fileNode) write(text string) {
@@ -55,9 +56,8 @@ func (n *fileNode) startWith(cfg Config) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	n.hooks.MissingFor = func() func(*routetable.CompiledRoute) []string {
-		return func(*routetable.CompiledRoute) []string { return nil }
-	}
+	n.fake = &fakeNode{routes: n.Routes}
+	n.node, n.mesh, n.trials = n.fake, n.fake, n.fake
 }
 
 // bodies is what each route answers.
@@ -163,7 +163,7 @@ func TestAnEarlierRouteFileStaysWhileAnotherNodeWatchesIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	synced, watched := make(chan struct{}), true
-	n.cfg.Alone, n.hooks.MemberSynced, n.hooks.WatchedElsewhere = false, synced, func(file string) bool { return watched && file == first }
+	n.cfg.Alone, n.fake.memberSynced, n.fake.watchedElsewhere = false, synced, func(file string) bool { return watched && file == first }
 	for _, step := range []struct {
 		then func()
 		want string
@@ -290,7 +290,7 @@ func TestWhatANewRouteNeedsComesBackWithIt(t *testing.T) {
 func TestAnEditThatAFileWillUndoSaysSoBeforeItIsMade(t *testing.T) {
 	t.Parallel()
 	n := newFileNode(t, "r=one", "t=one")
-	n.hooks.WatchedFiles = func() map[string]string { return map[string]string{n.file.path: "a"} }
+	n.fake.watchedFiles = func() map[string]string { return map[string]string{n.file.path: "a"} }
 	for text, told := range map[string]bool{fileOf("r=two"): true, fileOf("r=two", "t=two"): true, fileOf("r=one"): false, fileOf("s=one"): false} {
 		a, err := n.Apply(t.Context(), []byte(text), api.ApplyOptions{DryRun: true})
 		if err != nil || (len(a.Warnings) == 1) != told || (told && !strings.Contains(a.Warnings[0].Detail, n.file.path)) {

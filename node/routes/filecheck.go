@@ -11,7 +11,7 @@ import (
 	"github.com/meshgw/meshgw/routetable/routefile"
 )
 
-// Results of Hooks.Try.
+// Results of Trials.Try.
 var (
 	ErrOnTrial   = errors.New("the change is on trial")
 	ErrTakenBack = errors.New("the change was rolled back")
@@ -21,8 +21,7 @@ var (
 // some clients try it first. It is checked again with the next look at the file. If there are no routes yet,
 // nothing that works would be replaced.
 func (f *routeFile) check(part *routefile.File, edit replica.Edit) error {
-	hooks := &f.routes.hooks
-	if hooks.Obstacle == nil || f.routes.Table().Version() == 0 {
+	if f.routes.Table().Version() == 0 {
 		return nil
 	}
 	p, _, err := f.routes.prepare(part, edit, true)
@@ -42,15 +41,13 @@ func (f *routeFile) check(part *routefile.File, edit replica.Edit) error {
 			return err
 		case isChanged:
 			return f.check(part, edit) // for the rest
-		case hooks.Try == nil:
-			return ErrOnTrial // the trial begins once the node serves
 		}
 		return f.try(proposal, question)
 	}
 	if question == nil {
 		return nil
 	}
-	obstacle := hooks.Obstacle(question)
+	obstacle := f.routes.trials.Obstacle(question)
 	if obstacle == nil {
 		return nil
 	}
@@ -81,7 +78,7 @@ func (f *routeFile) checkClashes(file *routefile.File, c sourceChange) error {
 	return written.Clashes(remaining).Err()
 }
 
-// ownObstacle returns why this node could not serve a change of its route file. It is Hooks.Obstacle until Start,
+// ownObstacle returns why this node could not serve a change of its route file. It is Trials.Obstacle until Start,
 // when there is nobody else to ask.
 func (r *Routes) ownObstacle(question []byte) error {
 	answer, err := r.ServeCheck(question)
@@ -103,7 +100,7 @@ func (f *routeFile) try(proposal *Proposal, question []byte) error {
 	if f.takenBack.sum == f.sum && f.takenBack.err != nil {
 		return f.takenBack.err
 	}
-	err := f.routes.hooks.Try(proposal, question, author(f.path))
+	err := f.routes.trials.Try(proposal, question, author(f.path))
 	if errors.Is(err, ErrOnTrial) && f.warnedOfTrial != f.sum {
 		f.warnedOfTrial = f.sum
 		for _, w := range proposal.Warnings {

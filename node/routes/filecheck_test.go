@@ -20,8 +20,8 @@ func TestAChangedFileIsTriedFirst(t *testing.T) {
 	n.expect("r=one") // there was nothing to try it beside
 	var answer error
 	var tried []string
-	n.hooks.Obstacle = func([]byte) error { return nil }
-	n.hooks.Try = func(p *Proposal, _ []byte, author string) error {
+	n.fake.obstacle = func([]byte) error { return nil }
+	n.fake.try = func(p *Proposal, _ []byte, author string) error {
 		for _, c := range p.Changes {
 			tried = append(tried, c.Kind+" "+c.Name)
 		}

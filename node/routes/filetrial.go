@@ -80,15 +80,14 @@ func (s appliedSource) replacing(isApplied map[string]bool, written []sourceObje
 
 // withdrawTrial ends a trial of changes that the file no longer has. Otherwise they would reach all clients, and stay.
 func (f *routeFile) withdrawTrial() error {
-	hooks := &f.routes.hooks
-	if hooks.Withdraw == nil {
+	if !f.routes.started {
 		return nil // the node has not joined the mesh yet
 	}
-	hooks.Withdraw(author(f.path))
+	f.routes.trials.Withdraw(author(f.path))
 	if f.applied.Tried == nil {
 		return nil
 	}
-	if !f.applied.Tried.isRecent && !hooks.Synced() {
+	if !f.applied.Tried.isRecent && !f.routes.mesh.Synced() {
 		return nil // the mesh may have promoted the change while this node was down
 	}
 	if err := f.recordPromoted(); err != nil {

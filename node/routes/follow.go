@@ -16,11 +16,10 @@ const StartTimeout = 5 * time.Second
 
 // watch applies changes of the file until ctx ends.
 func (f *routeFile) watch(ctx context.Context) {
-	hooks := &f.routes.hooks
 	select {
 	case <-ctx.Done():
 		return
-	case <-hooks.Known:
+	case <-f.routes.mesh.Known():
 	}
 	if f.path == "" {
 		f.markSettled()
@@ -35,7 +34,7 @@ func (f *routeFile) watch(ctx context.Context) {
 			Msg("could not watch for programs that write the route file; replace the file only by renaming another file")
 	}
 	defer f.writers.close()
-	synced := hooks.MemberSynced
+	synced := f.routes.mesh.MemberSynced()
 	var asked chan<- error
 	look := time.NewTicker(lookInterval)
 	defer look.Stop()
@@ -87,7 +86,7 @@ func (f *routeFile) endWait() {
 	f.awaitsMesh = false
 	f.mu.Unlock()
 	if waited {
-		f.routes.hooks.ReportChanged()
+		f.routes.mesh.ReportChanged()
 	}
 }
 
@@ -96,7 +95,7 @@ func (f *routeFile) endWait() {
 // all nodes makes one version. It returns false if ctx ended first.
 func (f *routeFile) waitForMeshTable(ctx context.Context) bool {
 	deadline := time.After(StartTimeout)
-	synced := f.routes.hooks.MemberSynced
+	synced := f.routes.mesh.MemberSynced()
 	look := time.NewTicker(20 * time.Millisecond)
 	defer look.Stop()
 	for f.routes.store.Table().Version() == 0 {
@@ -109,7 +108,7 @@ func (f *routeFile) waitForMeshTable(ctx context.Context) bool {
 		case <-synced:
 			synced = nil
 		case <-look.C:
-			if synced == nil && f.routes.store.Table().Version() == 0 && f.routes.hooks.MayApplyFile() {
+			if synced == nil && f.routes.store.Table().Version() == 0 && f.routes.mesh.MayApplyFile() {
 				return true
 			}
 		case <-changed:

@@ -14,11 +14,10 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/datadir"
-	"github.com/meshgw/meshgw/routetable"
 )
 
 // openIn returns the table of a node that has a mesh to ask and a route file with text.
-func openIn(t *testing.T, text string, hooks Hooks) *Routes {
+func openIn(t *testing.T, text string, fake fakeNode) *Routes {
 	t.Helper()
 	dir := t.TempDir()
 	cfg := testConfig(filepath.Join(dir, "routes.yaml"))
@@ -35,13 +34,8 @@ func openIn(t *testing.T, text string, hooks Hooks) *Routes {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hooks.MissingFor = func() func(*routetable.CompiledRoute) []string {
-		return func(*routetable.CompiledRoute) []string { return nil }
-	}
-	hooks.UnknownListeners = func([]routetable.Route) routetable.Problems { return nil }
-	hooks.Edited, hooks.Served, hooks.ReportChanged = func() {}, func() {}, func() {}
-	hooks.Synced, hooks.WatchedFiles = func() bool { return true }, func() map[string]string { return nil }
-	r.Start(hooks)
+	fake.routes = r
+	r.Start(&fake, &fake, &fake)
 	return r
 }
 
@@ -61,7 +55,7 @@ func TestOneOfSeveralNewNodesAppliesItsRouteFile(t *testing.T) {
 				if tt.peers {
 					close(synced)
 				}
-				r := openIn(t, fileOf("r=one"), Hooks{MemberSynced: synced, MayApplyFile: func() bool { return tt.first }})
+				r := openIn(t, fileOf("r=one"), fakeNode{memberSynced: synced, mayApplyFile: func() bool { return tt.first }})
 				began := time.Now()
 				if !r.file.waitForMeshTable(t.Context()) {
 					t.Fatal("stopped")
@@ -80,7 +74,7 @@ func TestOneOfSeveralNewNodesAppliesItsRouteFile(t *testing.T) {
 func TestTheTableOfTheMeshIsUsedInsteadOfARouteFile(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := openIn(t, fileOf("r=file", "s=file"), Hooks{MemberSynced: make(chan struct{}), MayApplyFile: func() bool { return false }})
+		r := openIn(t, fileOf("r=file", "s=file"), fakeNode{memberSynced: make(chan struct{}), mayApplyFile: func() bool { return false }})
 		other := newFileNode(t, "r=mesh")
 		go func() {
 			time.Sleep(time.Second)
@@ -116,7 +110,7 @@ func TestARecheckTellsWhyTheRouteFileIsNotApplied(t *testing.T) {
 	t.Parallel()
 	known := make(chan struct{})
 	close(known)
-	r := openIn(t, fileOf("r=one"), Hooks{Known: known, MemberSynced: make(chan struct{}), MayApplyFile: func() bool { return true }})
+	r := openIn(t, fileOf("r=one"), fakeNode{known: known, memberSynced: make(chan struct{}), mayApplyFile: func() bool { return true }})
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() { r.file.watch(ctx); close(ended) }()

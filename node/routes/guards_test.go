@@ -14,7 +14,7 @@ const (
 
 func TestAnEditThatOpensAGuardIsRefusedOnEveryPath(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	mustApply(t, r, []byte(guardedAdmin), api.ApplyOptions{})
 	doc := []byte(guardedAdmin + openShop)
 	errs := map[string]error{}
@@ -36,7 +36,7 @@ func TestAnEditThatOpensAGuardIsRefusedOnEveryPath(t *testing.T) {
 
 func TestAnOpenGuardInTheTableBlocksNoOtherChange(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	doc := []byte(guardedAdmin + openShop)
 	if applied := mustApply(t, r, doc, api.ApplyOptions{Source: "cluster"}); !hasWarning(applied, `the open route "shop"`) {
 		t.Errorf("the controller got the warnings %v", applied.Warnings)

@@ -21,7 +21,7 @@ func TestAWaitingChangeOfAWatchedFileGivesNothingBack(t *testing.T) {
 		mustApply(t, n.Routes, []byte("trial: {share: 5%}\n"+release("one", settings)), pruning)
 		n.start()
 		var tried []string
-		n.hooks.Try = func(p *Proposal, _ []byte, _ string) error {
+		n.fake.try = func(p *Proposal, _ []byte, _ string) error {
 			for _, c := range p.Changes {
 				tried = append(tried, c.Name)
 			}
@@ -52,7 +52,7 @@ func TestAChangeThatIsOverruledDuringALookIsNotTried(t *testing.T) {
 func TestAWatchedFileTakesAwayWhileItsOtherChangesWaitForANode(t *testing.T) {
 	t.Parallel()
 	for loss, settings := range losses {
-		r := openIn(t, release("one", firstSettings), Hooks{Obstacle: func([]byte) error { return errors.New("too old") }})
+		r := openIn(t, release("one", firstSettings), fakeNode{obstacle: func([]byte) error { return errors.New("too old") }})
 		look := func(content string) error {
 			if err := os.WriteFile(r.file.path, []byte(content), 0o600); err != nil {
 				t.Fatal(err)
@@ -91,7 +91,7 @@ routes: [{name: api, auth: {api_key: {}}, plans: [pro], cell_upstreams: {%s}}]`,
 func TestAWatchedFileRemovesATenantThatWasAppliedByHand(t *testing.T) {
 	t.Parallel()
 	content := release("one", identifiedBy("b"))
-	r := openIn(t, content, Hooks{})
+	r := openIn(t, content, fakeNode{})
 	mustApply(t, r, []byte(release("one", identifiedBy("a"))), pruning)
 	r.file.acceptMeshTable()
 	mustApply(t, r, []byte(content), api.ApplyOptions{})
@@ -109,7 +109,7 @@ func TestAPlanThatChangedWhileTheNodeWasAloneIsRepeatedUnlessThatRevivesAKey(t *
 		n := &fileNode{t: t, dir: t.TempDir()}
 		n.write(release("one", "plan: pro, "+identifiedBy("ab")))
 		n.start()
-		mesh := openIn(t, "", Hooks{})
+		mesh := openIn(t, "", fakeNode{})
 		if err := mesh.store.Restore(n.store.Snapshot()); err != nil {
 			t.Fatal(err)
 		}
@@ -119,7 +119,7 @@ func TestAPlanThatChangedWhileTheNodeWasAloneIsRepeatedUnlessThatRevivesAKey(t *
 		cfg := testConfig(n.file.path)
 		cfg.Node = "b"
 		n.startWith(cfg)
-		n.hooks.Synced = func() bool { return false }
+		n.fake.synced = func() bool { return false }
 		n.write(release("one", "plan: free, "+identifiedBy("ab")))
 		if err := n.file.applyIfChanged(); err != nil {
 			t.Fatal(err)

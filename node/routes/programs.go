@@ -8,12 +8,9 @@ import (
 )
 
 // restriction returns the restriction for an edit by a token with the role source.
-func (h *Hooks) restriction() *replica.Restriction {
-	r := new(replica.Restriction)
-	if h.NodeListeners != nil {
-		r.SettingsListeners, r.OpenListeners = h.NodeListeners()
-	}
-	return r
+func (r *Routes) restriction() *replica.Restriction {
+	own, elsewhere := r.mesh.NodeListeners()
+	return &replica.Restriction{SettingsListeners: own, OpenListeners: elsewhere}
 }
 
 // GuardedBy returns a route or listener that does not belong to program and that authenticates clients by file.

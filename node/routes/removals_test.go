@@ -62,7 +62,7 @@ func TestRollbacksAndUndosRestoreRoutesButNoTenant(t *testing.T) {
 	t.Parallel()
 	for loss, settings := range losses {
 		for _, command := range []string{"rollback", "undo"} {
-			r := openIn(t, "", Hooks{})
+			r := openIn(t, "", fakeNode{})
 			mustApply(t, r, []byte(release("one", firstSettings)), pruning)
 			first := acmeOf(r)
 			mustApply(t, r, []byte(release("two", settings)), pruning)
@@ -83,7 +83,7 @@ func TestRollbacksAndUndosRestoreRoutesButNoTenant(t *testing.T) {
 
 func TestAnUndoOfNothingButTenantsFails(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	mustApply(t, r, []byte(release("one", firstSettings)), pruning)
 	mustApply(t, r, []byte(release("one", "")), pruning)
 	_, err := r.Undo(t.Context(), "2", api.ApplyOptions{})
@@ -94,7 +94,7 @@ func TestAnUndoOfNothingButTenantsFails(t *testing.T) {
 
 func TestARestoredRouteMayNameARemovedTenant(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	mustApply(t, r, []byte(strings.Replace(release("one", firstSettings), "auth:", "tenants: [acme], auth:", 1)), pruning)
 	mustApply(t, r, []byte(release("two", "")), pruning)
 	if _, err := r.Undo(t.Context(), "2", api.ApplyOptions{}); err != nil {
@@ -108,7 +108,7 @@ func TestARestoredRouteMayNameARemovedTenant(t *testing.T) {
 
 func TestNothingIsTakenAwayOnTrial(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	mustApply(t, r, []byte("trial: {share: 5%}\n"+release("one", firstSettings)), pruning)
 	for loss, settings := range losses {
 		if _, _, err := r.TrialChanges([]byte(release("two", settings)), pruning); err == nil || !strings.Contains(err.Error(), "acme "+loss) {
@@ -290,7 +290,7 @@ tenants: [{name: acme, plan: pro, %s %s}]
 routes: [%s]`, placement, identifiedBy("a"), routes)
 	}
 	const placed = "cell: c1, regions: [eu],"
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	mustApply(t, r, table(plain, ""), pruning)
 	mustApply(t, r, table(divided, placed), pruning)
 	for routes, want := range map[string]string{

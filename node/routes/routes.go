@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,7 +30,9 @@ type Routes struct {
 	log   zerolog.Logger
 	file  *routeFile
 
-	hooks     Hooks
+	node      Node
+	mesh      Mesh
+	trials    Trials
 	started   bool // by Start, before the table can change
 	probation *probation
 
@@ -63,77 +64,13 @@ type Config struct {
 	Alone       bool     // there is no mesh to ask for its table
 	Now         func() time.Time
 	Unsupported func(*routetable.CompiledRoute) []string // settings of a rule that the data plane does not support
-	// Lacks takes the place of Hooks.Lacks until Start. If it is nil, the node lacks nothing.
+	// Lacks takes the place of Node.Lacks until Start. If it is nil, the node lacks nothing.
 	Lacks func([]*routetable.CompiledRoute, []*routetable.CompiledUpstream) []api.Mistake
 	// Secret returns the mesh's secret, from which the names of hidden values are derived. If it is nil, a random
 	// secret is used.
 	Secret func() *quota.Secret
 
 	StoredTenants StoredTenants // if nil, there are none
-}
-
-// Hooks connect Routes with the other parts of a node.
-type Hooks struct {
-	// MissingFor returns a function that lists what a rule needs and cannot have now.
-	MissingFor func() func(*routetable.CompiledRoute) []string
-	// MissingListener returns a function that fails for a rule whose listeners no node has. It may be nil.
-	MissingListener func() func(*routetable.CompiledRoute) error
-	// UnknownListeners warns about listeners that no node has.
-	UnknownListeners func([]routetable.Route) routetable.Problems
-	// UnknownRegions warns about regions that no node belongs to. It may be nil.
-	UnknownRegions func(*routetable.Spec) routetable.Problems
-	// MissingSecrets warns about secrets that a table names and the mesh does not have. It may be nil.
-	MissingSecrets func(*routetable.Table) routetable.Problems
-	// AdminAddress returns the address at which this node's admin port listens, as IP:PORT. It may be nil.
-	AdminAddress func() string
-	// NodeListeners returns the names of the listeners in this node's settings, and the names of the listeners
-	// that other nodes have open. If it is nil, there are none.
-	NodeListeners func() (own, elsewhere []string)
-	// WatchedFiles returns the route files that nodes watch, and the name of a node for each.
-	WatchedFiles func() map[string]string
-	// WatchedElsewhere reports whether another node watches a route file, or may do so.
-	WatchedElsewhere func(file string) bool
-	// Lacks returns what this node lacks for objects that it does not serve yet.
-	Lacks func([]*routetable.CompiledRoute, []*routetable.CompiledUpstream) []api.Mistake
-
-	// LacksForListeners returns why this node could not open listeners.
-	LacksForListeners func([]routetable.Listener) []api.Mistake
-
-	// Obstacle asks all nodes the question of CheckRequest, and returns why one could not serve the
-	// change.
-	Obstacle func(question []byte) error
-
-	// Try tries a change of the watched route file on some clients. It returns an error that wraps ErrOnTrial
-	// while they do, nil if the change can be applied for all, and else why it is not applied. nil = there are
-	// no trials.
-	Try func(p *Proposal, question []byte, author string) error
-
-	// Withdraw is called when the watched route file has no change left to try. It ends a trial of an earlier
-	// content of the file. It may be nil.
-	Withdraw func(author string)
-
-	// IsSetAside reports whether a node says that it has set this version aside.
-	IsSetAside func(version string) bool
-
-	// ExplainTrial replaces the explanation of a request by that of the table on trial, if its
-	// client gets that. nil = there are no trials.
-	ExplainTrial func(api.ExplainRequest, api.Explanation) (api.Explanation, error)
-
-	// ExplainIntercept returns what a feature does with a request before it reaches a route, or the empty
-	// string if the request passes. It may be nil.
-	ExplainIntercept func(host, path []byte, client netip.Addr) string
-
-	// RedirectsToHTTPS reports whether the node's settings redirect a request without TLS. It may be nil.
-	RedirectsToHTTPS func(*routetable.Table, *routetable.Request) bool
-
-	Edited        func() // called after an edit on this node
-	Served        func() // called when a new table is in service, by one goroutine at a time
-	ReportChanged func() // called when Report may return something else
-
-	Known        <-chan struct{} // closed once the table of the mesh is here, or it is certain that there is none
-	Synced       func() bool     // whether the table was compared with that of another node
-	MemberSynced <-chan struct{} // closed after the first comparison with another member
-	MayApplyFile func() bool     // whether this node comes first of those that have a route file to apply
 }
 
 // served is the table in service.
@@ -158,21 +95,7 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 		log:     log,
 		checked: map[string]bool{},
 	}
-	// These hooks apply until Start.
-	r.hooks = Hooks{
-		UnknownListeners: func([]routetable.Route) routetable.Problems { return nil },
-		WatchedFiles:     func() map[string]string { return nil },
-		Edited:           func() {},
-		ReportChanged:    func() {},
-		Lacks:            cfg.Lacks,
-		Obstacle:         r.ownObstacle,
-		Synced:           func() bool { return true },
-
-		LacksForListeners: func([]routetable.Listener) []api.Mistake { return nil }, // the node tries again to open what it cannot
-	}
-	if cfg.Lacks == nil {
-		r.hooks.Lacks = func([]*routetable.CompiledRoute, []*routetable.CompiledUpstream) []api.Mistake { return nil }
-	}
+	r.node, r.mesh, r.trials = unstarted{r}, unstarted{r}, unstarted{r}
 	r.probation = openProbation(dir, cfg.Now())
 	r.store.SetGuard(r.probation)
 	if err := r.restore(); err != nil {
@@ -184,13 +107,13 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 	return r, err
 }
 
-// Start connects the other parts of the node. It has to be called before gossip can change
+// Start connects the other parts of the node, none of which may be nil. It has to be called before gossip can change
 // the table.
-func (r *Routes) Start(hooks Hooks) {
-	r.hooks = hooks
+func (r *Routes) Start(node Node, mesh Mesh, trials Trials) {
+	r.node, r.mesh, r.trials = node, mesh, trials
 	r.started = true
-	r.store.onErrorChange = hooks.ReportChanged
-	r.probation.isSetAside = hooks.IsSetAside
+	r.store.onErrorChange = mesh.ReportChanged
+	r.probation.isSetAside = mesh.IsSetAside
 	r.probation.serving(r.Table().Digest())
 }
 
@@ -254,7 +177,7 @@ func (r *Routes) serve() {
 	if old == nil || !r.started {
 		return
 	}
-	r.hooks.Served()
+	r.node.Served()
 	r.probation.serving(table.Digest())
 	r.log.Info().
 		Uint64("routes_version", table.Version()).
@@ -321,7 +244,7 @@ func (r *Routes) commitUnchecked(prepare prepareFunc, dryRun bool) (*replica.Pre
 		case err == nil:
 			r.saved = savedEdit{edit: p, snapshot: snapshot}
 			r.onDisk = api.RoutesVersion{Version: p.Stamp().Version, Digest: p.Digest()}
-			r.hooks.Edited()
+			r.mesh.Edited()
 			r.serve() // before the edit is acknowledged
 			return p, nil
 		case !errors.Is(err, replica.ErrStale):

@@ -38,7 +38,7 @@ func (r *Routes) tellSetAside() {
 	r.toldAside = aside
 	if aside != nil && aside.Elsewhere {
 		r.log.Warn().Str("reason", aside.Reason).Uint64("routes_version", r.Table().Version()).Msg("table set aside")
-		r.hooks.ReportChanged()
+		r.mesh.ReportChanged()
 	}
 }
 
@@ -64,7 +64,7 @@ func (r *Routes) takeUpAgain() {
 	r.log.Warn().Msg("trying the table again that was set aside")
 	r.store.Reconsider()
 	r.serve()
-	r.hooks.ReportChanged()
+	r.mesh.ReportChanged()
 }
 
 // restoreProven loads the last table that served, if a newer one is set aside. Without it the

@@ -129,21 +129,9 @@ func (r *Routes) Pending() []api.Pending {
 	for _, h := range r.active.Load().unserved {
 		all = append(all, apiPending(h.Object, h.Reason))
 	}
-	missing := r.hooks.MissingFor()
-	lacksListener := func(*routetable.CompiledRoute) error { return nil }
-	if r.hooks.MissingListener != nil {
-		lacksListener = r.hooks.MissingListener()
-	}
+	missing := r.node.Missing()
 	for _, rule := range r.Table().CompiledRoutes() {
-		for _, reason := range missing(rule) {
-			all = append(all, api.Pending{Kind: "route", Name: rule.Name, Reason: reason, Code: api.PendingLacksInput})
-		}
-		if err := lacksListener(rule); err != nil {
-			all = append(
-				all,
-				api.Pending{Kind: "route", Name: rule.Name, Reason: err.Error(), Code: api.PendingNoListener},
-			)
-		}
+		all = append(all, missing(rule)...)
 	}
 	for _, err := range r.file.problems() {
 		code := cmp.Or(pendingCode(err), api.PendingFileInvalid)

@@ -31,7 +31,7 @@ func (c *storedCopy) KeyName(_, sha256 string) string {
 
 func TestARouteFileTakesNothingAwayThatAStoredCopyKeeps(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	mustApply(t, r, []byte(release("one", firstSettings)), pruning)
 	stored := new(storedCopy)
 	r.cfg.StoredTenants = stored

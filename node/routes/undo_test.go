@@ -10,7 +10,7 @@ import (
 
 func TestAnUndoTakesBackOneVersionAndKeepsTheOthers(t *testing.T) {
 	t.Parallel()
-	r := openIn(t, "", Hooks{})
+	r := openIn(t, "", fakeNode{})
 	apply := func(text string) {
 		t.Helper()
 		if _, err := r.Apply(t.Context(), []byte(text), api.ApplyOptions{}); err != nil {

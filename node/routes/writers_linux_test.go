@@ -38,7 +38,7 @@ func TestAFileIsNotReadUntilItsWriterHasFinished(t *testing.T) {
 			}
 			ready := make(chan struct{})
 			close(ready)
-			r := openIn(t, "include: [more/*.yaml]\n"+fileOf("r=one"), Hooks{Known: ready, MemberSynced: ready, MayApplyFile: func() bool { return true }})
+			r := openIn(t, "include: [more/*.yaml]\n"+fileOf("r=one"), fakeNode{known: ready, memberSynced: ready, mayApplyFile: func() bool { return true }})
 			at := func(name string) string { return filepath.Join(filepath.Dir(r.file.path), name) }
 			check(os.Mkdir(at("more"), 0o700))
 			check(os.WriteFile(at("target.txt"), []byte(fileOf("t=one")), 0o600))

@@ -304,11 +304,11 @@ func (s *Startup) AwaitsRoutes() bool {
 	return !s.hasRoutes() && !s.IsTableSettled()
 }
 
-// FillHooks lets the route table know whether it is the table of the mesh.
-func (s *Startup) FillHooks(hooks *routes.Hooks) {
-	hooks.Known = s.discovery.known
-	hooks.Synced = s.discovery.synced.Load
-}
+// TableKnown returns a channel that is closed once the mesh's table is here, or it is certain that there is none.
+func (s *Startup) TableKnown() <-chan struct{} { return s.discovery.known }
+
+// IsTableSynced reports whether the route table was compared with the table of another node.
+func (s *Startup) IsTableSynced() bool { return s.discovery.synced.Load() }
 
 // Done returns a channel that is closed when everything is in place.
 func (s *Startup) Done() <-chan struct{} { return s.done }

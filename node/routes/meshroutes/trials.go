@@ -20,12 +20,15 @@ func New(routes *routes.Routes, running *trials.Trials, callAll calls.Caller) Ro
 	return Routes{checkedRoutes: checkedRoutes{Routes: routes, callAll: callAll}, trials: running}
 }
 
-// FillHooks lets the route table check and try a change of the route file, and explain the requests that are on trial.
-func (m Routes) FillHooks(hooks *routes.Hooks) {
-	hooks.Obstacle = func(question []byte) error { return obstacle(m.callAll, question) }
-	hooks.Try = m.tryFile
-	hooks.Withdraw = m.trials.Withdraw
-	hooks.ExplainTrial = m.trials.Explain
+// Obstacle implements routes.Trials.
+func (m Routes) Obstacle(question []byte) error { return obstacle(m.callAll, question) }
+
+// Withdraw implements routes.Trials.
+func (m Routes) Withdraw(author string) { m.trials.Withdraw(author) }
+
+// ExplainTrial implements routes.Trials.
+func (m Routes) ExplainTrial(q api.ExplainRequest, e api.Explanation) (api.Explanation, error) {
+	return m.trials.Explain(q, e)
 }
 
 // BeginTrial begins a trial of the change that Apply would make. It first asks all nodes, and changes

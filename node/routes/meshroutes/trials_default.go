@@ -144,8 +144,8 @@ func (m Routes) endReplaced(applied *api.Applied, running *trial.Known, by, why 
 	return nil
 }
 
-// tryFile tries a change of the route file that this node watches. See routes.Hooks.Try.
-func (m Routes) tryFile(p *routes.Proposal, question []byte, author string) error {
+// Try tries a change of the route file that this node watches. It implements routes.Trials.
+func (m Routes) Try(p *routes.Proposal, question []byte, author string) error {
 	running, ended := m.trials.Find(trial.HashChanges(p.Changes))
 	wasTakenBack := ended != nil && ended.End.Kind != trial.Applied && ended.End.Kind != trial.Overtaken
 	switch {

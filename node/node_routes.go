@@ -1,0 +1,81 @@
+package node
+
+import (
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/routetable"
+)
+
+// tableNode implements routes.Node.
+type tableNode struct{ n *Node }
+
+func (t tableNode) Lacks(rules []*routetable.CompiledRoute, upstreams []*routetable.CompiledUpstream) []api.Mistake {
+	return t.n.needs.lacks(rules, upstreams)
+}
+
+func (t tableNode) LacksForListeners(specs []routetable.Listener) []api.Mistake {
+	return t.n.tableListeners.Lacks(specs)
+}
+
+func (t tableNode) Missing() func(*routetable.CompiledRoute) []api.Pending {
+	return t.n.needs.missing()
+}
+
+func (t tableNode) AdminAddress() string { return t.n.ports.Bound.Admin }
+
+func (t tableNode) ExplainIntercept(table *routetable.Table, r *routetable.Request, client netip.Addr) (all []string) {
+	if httpsRedirect(t.n).Applies(table, r) {
+		all = append(all,
+			"the request is redirected to HTTPS, because of --https-redirect or because the route asks for a login")
+	}
+	if text := t.n.features.explain(r.Host, r.Path, client); text != "" {
+		all = append(all, text)
+	}
+	return all
+}
+
+func (t tableNode) Served() { t.n.tableServed() }
+
+// tableMesh implements routes.Mesh. The member list answers what the other nodes report about their tables and files.
+type tableMesh struct {
+	*members.List
+	n *Node
+}
+
+func (t tableMesh) Known() <-chan struct{} { return t.n.startup.TableKnown() }
+
+func (t tableMesh) Synced() bool { return t.n.startup.IsTableSynced() }
+
+func (t tableMesh) MemberSynced() <-chan struct{} { return t.n.mesh.Synced(routesState) }
+
+func (t tableMesh) NodeListeners() (own, elsewhere []string) {
+	for _, report := range t.Roster.Nodes() {
+		if report.ID != t.n.self.Identity.ID {
+			elsewhere = append(elsewhere, strings.Split(report.Listeners, ",")...)
+		}
+	}
+	return t.n.self.Config.Listen.Names(), elsewhere
+}
+
+func (t tableMesh) UnknownListeners(routes []routetable.Route) routetable.Problems {
+	return t.n.needs.unknownListeners(routes)
+}
+
+func (t tableMesh) UnknownRegions(spec *routetable.Spec) routetable.Problems {
+	return t.n.knownRegions().Warnings(spec)
+}
+
+func (t tableMesh) MissingSecrets(table *routetable.Table) routetable.Problems {
+	return t.n.secrets.Missing(table)
+}
+
+func (t tableMesh) Edited() {
+	t.n.states.Push(routesState)
+	t.n.convergence.Add(t.n.routes.Store().Table().Version(), time.Now())
+}
+
+func (t tableMesh) ReportChanged() { t.n.report.Publish() }
