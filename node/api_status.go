@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/status"
 )
 
@@ -16,8 +17,6 @@ func newReporter(n *Node) *status.Reporter {
 		Members:       n.members,
 		Reach:         n.reach,
 		Keys:          n.keys,
-		RetiredKeys:   n.retiredKeys,
-		States:        n.states,
 		Record:        n.record,
 		Routes:        n.routes,
 		Trials:        n.trials,
@@ -42,11 +41,30 @@ func newReporter(n *Node) *status.Reporter {
 		Reloads:       &n.reloads,
 
 		Caller:          n.calls,
+		PartFindings:    n.findings,
 		FeatureStatus:   n.features.status,
 		FeatureProblems: n.partialFailures,
 		IsDiverted:      n.features.diverts,
 		KnownRegions:    n.knownRegions,
 	}
+}
+
+// findings returns what the parts of this node have found.
+func (n *Node) findings() []api.Finding {
+	self := &n.self.Node
+	all := slices.Concat(
+		n.availability.Findings(),
+		n.startup.Problems(self, n.mesh.Mesh).Findings(self.Config.Node.Name),
+		members.InitialKeyringFindings(members.InitialKeyringProblem(self, n.mesh.Mesh)),
+		n.routes.Findings(),
+		n.secrets.Findings(),
+		n.tenants.Findings(),
+		n.tableListeners.Findings(),
+	)
+	if n.enrollment != nil {
+		all = append(all, n.enrollment.Findings()...)
+	}
+	return all
 }
 
 // partialFailures lists the failures that affect only some requests of routes that are otherwise served.

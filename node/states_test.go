@@ -124,7 +124,7 @@ func TestEveryEncryptedStateOutlivesStartsWithAWrongGossipKey(t *testing.T) {
 					continue
 				}
 				whileRunning(t, wrong, func(n *Node) {
-					if locked := n.status.Unfinished().Locked; len(locked) < len(markers) {
+					if locked := n.states.Locked(); len(locked) < len(markers) {
 						t.Errorf("the doctor gets %q, want a file for each of %d states", locked, len(markers))
 					}
 					addEntries(n, "mistaken")

@@ -41,7 +41,7 @@ func (r Survey) certificates() api.Check {
 			if next.IsZero() || cert.Until.Before(next) {
 				next = cert.Until
 			}
-			hasRenewalError := cert.Use == "mesh" && a.RenewalError != ""
+			hasRenewalError := cert.Use == "mesh" && a.reports("renewal_failed")
 			if r.Now.After(cert.ReplaceBy()) && !r.hasFailedOrder(cert) && !hasRenewalError {
 				ends.add(cert, a.Node, time.Time{})
 			}
@@ -52,7 +52,7 @@ func (r Survey) certificates() api.Check {
 		if !cert.Renew.IsZero() {
 			what += "; its renewal was due at " + cert.Renew.UTC().Format(time.DateTime)
 			if cert.Use == "mesh" {
-				return what, awaitRenewal
+				return what, AwaitRenewal
 			}
 		}
 		return what, renewCommand(cert.Use)
@@ -60,15 +60,15 @@ func (r Survey) certificates() api.Check {
 	for i, cert := range ends.keys {
 		c.Findings[i].Harms = r.Now.After(cert.Until) && (cert.Use == "https" || cert.Use == ByACME)
 	}
-	revocations := r.unfinishedRevocations()
+	revocations := r.reported("revocation_unfinished")
 	c.Findings = slices.Concat(
 		c.Findings,
 		revocations,
-		r.failedRenewals(),
-		r.unusableSecrets(),
+		r.reported("renewal_failed"),
+		r.reported("secret_unusable"),
 		r.unissued(),
 		r.onDemandFindings(),
-		r.unverified(),
+		r.reported("upstream_unverified"),
 		r.differingCerts(),
 	)
 	if len(revocations) == 0 { // otherwise the revocation explains the differences, and ends them
@@ -79,7 +79,7 @@ func (r Survey) certificates() api.Check {
 			r.unfinishedRotation(r.failedMembers(r.strays())),
 		)
 	}
-	c.Findings = slices.Concat(c.Findings, r.overusedKeys(), r.reloadErrors())
+	c.Findings = slices.Concat(c.Findings, r.overusedKeys(), r.reported("reload_failed"))
 	c.Notes = slices.Concat(r.onDemandNotes(), r.unreachableCANotes())
 	c.Summary = "the nodes have no keyring; "
 	if r.isEncrypted() {
@@ -119,12 +119,13 @@ func certificateName(use string) string {
 
 func expiryText(now, until time.Time) string {
 	if left := until.Sub(now); left > 0 {
-		return fmt.Sprintf("expires in %s, %s", formatDuration(left), until.UTC().Format(time.DateTime))
+		return fmt.Sprintf("expires in %s, %s", FormatDuration(left), until.UTC().Format(time.DateTime))
 	}
 	return "has expired, " + until.UTC().Format(time.DateTime)
 }
 
-func formatDuration(d time.Duration) string {
+// FormatDuration rounds a duration to minutes, or to days if it lasts two days or more.
+func FormatDuration(d time.Duration) string {
 	if d >= 48*time.Hour {
 		return plural(int(d/(24*time.Hour)), "day")
 	}
@@ -153,15 +154,6 @@ func renewCommand(use string) string {
 func (r Survey) hasFailedOrder(c Certificate) bool {
 	return c.Use == ByACME && slices.ContainsFunc(r.Answers, func(a NodeReport) bool {
 		return slices.ContainsFunc(a.Unissued, func(failed api.Certificate) bool { return failed.Name == c.Names })
-	})
-}
-
-// unverified returns a finding for each upstream whose endpoints may show any certificate.
-func (r Survey) unverified() []api.Finding {
-	upstreams := grouped(r, func(a NodeReport) []string { return a.Unverified })
-	return upstreams.findings("upstream_unverified", func(name string, _ []string) (what, next string) {
-		return "upstream " + name + " accepts every certificate (insecure_skip_verify): an attacker on the network can read and change the requests",
-			showTable + " # set tls.ca to the CA that verifies the endpoints"
 	})
 }
 

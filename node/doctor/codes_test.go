@@ -5,6 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,11 +17,11 @@ import (
 	"github.com/meshgw/meshgw/test/repo"
 )
 
-// inspectSources visits the syntax of the package, without its tests.
+// inspectSources visits the syntax of the package and of the findings of the parts, without tests.
 func inspectSources(t *testing.T, visit func(at token.Position, n ast.Node)) {
 	t.Helper()
 	files := token.NewFileSet()
-	for _, path := range repo.Glob(t, "node/doctor/*.go", "api/doctor.go") {
+	for _, path := range repo.Glob(t, "node/doctor/*.go", "node/*/findings.go", "api/doctor.go") {
 		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}
@@ -93,10 +94,54 @@ func TestEveryFindingHasADocumentedCode(t *testing.T) {
 		for _, literal := range findingLiterals(n) {
 			check(at, codeOf(literal))
 		}
-		if call, ok := n.(*ast.CallExpr); ok && strings.HasSuffix(types.ExprString(call.Fun), ".findings") {
+		if call, ok := n.(*ast.CallExpr); ok && takesCode(call) {
 			check(at, call.Args[0])
 		}
 	})
+}
+
+// takesCode reports whether call makes findings with the code in its first argument.
+func takesCode(call *ast.CallExpr) bool {
+	name := types.ExprString(call.Fun)
+	return strings.HasSuffix(name, ".findings") || name == "doctor.Each"
+}
+
+// A code that no check asks for would be taken for that of a later release, and would be only a note.
+func TestEveryFindingOfAPartBelongsToACheck(t *testing.T) {
+	var made, shown []string
+	inspectSources(t, func(at token.Position, n ast.Node) {
+		call, isCall := n.(*ast.CallExpr)
+		switch {
+		case isCall && types.ExprString(call.Fun) == "r.reported":
+			for _, code := range call.Args {
+				if _, isLiteral := code.(*ast.BasicLit); isLiteral {
+					shown = append(shown, types.ExprString(code))
+				}
+			}
+		case isCall && types.ExprString(call.Fun) == "doctor.Each":
+			made = append(made, types.ExprString(call.Args[0]))
+		case filepath.Base(at.Filename) == "findings.go":
+			for _, literal := range findingLiterals(n) {
+				made = append(made, types.ExprString(codeOf(literal)))
+			}
+		}
+	})
+	slices.Sort(made)
+	slices.Sort(shown)
+	if made = slices.Compact(made); len(made) == 0 || !slices.Equal(made, shown) {
+		t.Errorf("the parts have the codes\n%v\nand the checks show\n%v", made, shown)
+	}
+}
+
+func TestAFindingOfALaterReleaseIsANote(t *testing.T) {
+	r := well()
+	for i := range 2 {
+		r.Answers[i].Findings = []api.Finding{{Code: "new_in_a_later_release", What: doctor.Reporters + ": news"}}
+	}
+	d := diagnose(r)
+	if notes := d.Checks[2].Notes; !d.OK || len(notes) != 1 || notes[0].What != "eu-1, eu-2: news" {
+		t.Errorf("got %+v", d.Checks[2])
+	}
 }
 
 func TestNoDocumentedCodeHasBeenRenamed(t *testing.T) {

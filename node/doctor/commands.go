@@ -1,14 +1,13 @@
 package doctor
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/text/printable"
 )
 
-// Commands that findings suggest. Each can be run as printed, with programs that nodes
+// Commands that the doctor's own findings suggest. Each can be run as printed, with programs that nodes
 // usually have: meshgw, iproute2 and curl.
 const (
 	showStatus    = "meshgw status"
@@ -18,36 +17,30 @@ const (
 	showTrial     = "meshgw routes trial show"
 	fixListeners  = "meshgw routes get # save it, correct the listeners of the route, then: meshgw routes apply FILE"
 	fixGuard      = "meshgw routes get # save it, correct the route, then: meshgw routes apply FILE"
-	fixRegion     = "meshgw routes get # save it, correct the region, then: meshgw routes apply FILE; or start a node with that --region"
-	fixSecret     = "meshgw secret list # then write the right content: meshgw secret put NAME FILE"
 	showLimits    = "meshgw limits show"
 	showTop       = "meshgw top"
 	showErrors    = "meshgw top --sort errors"
 	showKeys      = "meshgw keys list"
 	rotateKeys    = "meshgw keys rotate"
-	exportKeys    = "meshgw keys export --help # put the keys into the initial keyring, or into its Kubernetes Secret"
 	reloadFiles   = "meshgw reload"
 	helpMeshCert  = "meshgw cert node --help"
 	helpMeshCA    = "meshgw cert ca --help"
 	helpJoin      = "meshgw join --help"
-	awaitRenewal  = "meshgw doctor # after you have fixed the cause, which the node logs; the node tries again every minute"
 	helpAgent     = "meshgw agent --help"
-	fixSeeds      = "meshgw agent --help # start the node again, with --join and the address of a running node"
 	showSockets   = "ss -s"
 	showListeners = "ss -lntu"
-	acceptLoss    = "meshgw accept-loss"
 	showClock     = "date -u"
 )
+
+// AwaitRenewal is the next step for a node that cannot renew its mesh certificate.
+const AwaitRenewal = "meshgw doctor # after you have fixed the cause, which the node logs; the node tries again every minute"
 
 func showUpstream(name string) string { return "meshgw status --upstream " + printable.ShellWord(name) }
 
 func checkFile(file string) string     { return "meshgw routes validate " + printable.ShellWord(file) }
 func diffFile(file string) string      { return "meshgw routes diff " + printable.ShellWord(file) }
 func showRoute(host string) string     { return "ip route get " + printable.ShellWord(host) }
-func showMount(dir string) string      { return "findmnt -T " + printable.ShellWord(dir) }
-func showDisk(dir string) string       { return "df -h " + printable.ShellWord(dir) }
 func trace(requestID string) string    { return "meshgw trace " + printable.ShellWord(requestID) }
-func undrain(node string) string       { return "meshgw undrain " + printable.ShellWord(node) }
 func undoChange(version string) string { return "meshgw routes undo " + printable.ShellWord(version) }
 
 // listRequests returns the command that lists the requests matching f. It ignores the filters that no finding uses.
@@ -83,17 +76,6 @@ func removeUnreachable(node string) string {
 	return "meshgw remove " + printable.ShellWord(node) + " # only if its machine is gone for good"
 }
 
-// revokeMember is for a revocation that was interrupted, so its comment names the condition.
-func revokeMember(node string) string {
-	return "meshgw remove " + printable.ShellWord(node) + " --revoke # unless that command is still running"
-}
-
-// removeSet is for a region that was closed, so its comment names the alternative.
-func removeSet(name, region string) string {
-	return "meshgw endpoint-set remove " + printable.ShellWord(name) + " --region " + printable.ShellWord(region) +
-		" # only if the region will never have nodes again"
-}
-
 // testEndpoint sends a request to an endpoint without the gateway. Certificates are not
 // verified, because curl does not know the CA of the upstream.
 func testEndpoint(url string) string {
@@ -115,14 +97,5 @@ func replaceTable(node string) string {
 	return showHistory + " # revert it with meshgw routes rollback, or try it again on " + node + " with meshgw routes retry"
 }
 
-// restart returns the command that restarts a node. If how is empty, it assumes systemd.
-func restart(node, how string) string {
-	next := onNode(node, cmp.Or(how, "systemctl restart meshgw"))
-	if strings.HasPrefix(how, "kill ") {
-		next += ", then start it again as before"
-	}
-	return next
-}
-
-// onNode adds a shell comment with the node on which to run the command.
-func onNode(node, command string) string { return command + " # on " + node }
+// OnNode adds a shell comment with the node on which to run the command.
+func OnNode(node, command string) string { return command + " # on " + node }

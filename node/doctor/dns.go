@@ -181,7 +181,7 @@ func (r Survey) closedAddresses() (all []api.Finding) {
 					Code:  "dns_address_closed",
 					What:  what,
 					Nodes: []string{a.Node},
-					Next:  onNode(a.Node, showListeners),
+					Next:  OnNode(a.Node, showListeners),
 				},
 			)
 		}

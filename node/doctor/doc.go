@@ -2,9 +2,9 @@
 //
 // Diagnose runs a fixed list of checks, each in a file of its own: routes, upstreams,
 // members, load, failures, certificates and traffic. Each finding suggests a command to
-// run next (commands.go). unfinished.go finds operations that were started and never
-// completed. dependencies.go covers the regions, secrets and controllers on which the
-// route table depends.
+// run next (commands.go). The doctor's own checks compare nodes or add up their traffic. A problem that one node can
+// see by itself is described by the part that knows the cause, in that part's findings.go, and the checks only merge
+// such findings (reported.go).
 //
 // Routes are judged by their shares of failed, rejected and slow requests, with the rules of
 // package trend. shares.go adds up the counts of all nodes. changes.go, failures.go and latency.go

@@ -70,6 +70,7 @@ func Diagnose(r Survey) api.Diagnosis {
 	for _, s := range r.Silent {
 		d.Unanswered = append(d.Unanswered, api.Unanswered{Node: s.Name, Reason: s.Reason, Code: s.Code})
 	}
+	r.noteUnknownCodes(d.Checks)
 	r.recall(d.Checks)
 	d.Incidents = r.incidents(d.Checks, shares)
 	for i := range d.Checks {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/doctor"
+	"github.com/meshgw/meshgw/node/routes"
 )
 
 // now is when the tests look.
@@ -466,7 +467,7 @@ func TestWhatIsWrongIsFoundOnItsLineAlone(t *testing.T) {
 			"us-1", "meshgw cert node --help",
 		},
 		"an upstream whose certificates are not verified": {
-			func(r *doctor.Survey) { r.Answers[0].Unverified = []string{"legacy"} },
+			func(r *doctor.Survey) { r.Answers[0].Findings = routes.UnverifiedFindings([]string{"legacy"}) },
 			"certificates",
 			[]string{"upstream legacy accepts every certificate"},
 			"eu-1", "meshgw routes get # set tls.ca to the CA that verifies the endpoints",

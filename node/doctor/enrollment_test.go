@@ -6,6 +6,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/doctor"
+	"github.com/meshgw/meshgw/node/enroll"
 )
 
 func TestAProblemOfAnEnrolledNodeHasOneFindingWithFittingAdvice(t *testing.T) {
@@ -18,14 +19,18 @@ func TestAProblemOfAnEnrolledNodeHasOneFindingWithFittingAdvice(t *testing.T) {
 	}{
 		"an interrupted revocation": {
 			func(a *doctor.NodeReport) {
-				a.Unfinished.Revoking, a.Unfinished.ManyKeys = "us-2", now.AddDate(0, 0, -1)
+				a.Findings = enroll.Problems{Revoking: "us-2"}.Findings(a.Node)
+				a.Unfinished.ManyKeys = now.AddDate(0, 0, -1)
 				a.Keys, a.Certificates[2].Fingerprint = []string{"new", "aaa"}, "new"
 			},
 			"the revocation of us-2 has not finished", "meshgw remove us-2 --revoke",
 		},
 		"an overdue renewal": {overdue, "its renewal was due", "meshgw doctor"},
 		"a failed renewal": {
-			func(a *doctor.NodeReport) { overdue(a); a.RenewalError = "no space left" },
+			func(a *doctor.NodeReport) {
+				overdue(a)
+				a.Findings = enroll.Problems{RenewalError: "no space left"}.Findings(a.Node)
+			},
 			"eu-1 cannot renew its mesh certificate: no space left", "meshgw doctor",
 		},
 		"a revoked node that is still running": {

@@ -20,25 +20,20 @@ type Facts struct {
 	Unfinished Unfinished `json:"unfinished,omitzero"`
 	Past       []Past     `json:"past,omitempty"` // findings of the last day
 
+	// Findings has what the parts of the node have found themselves. See reported.go.
+	Findings []api.Finding `json:"findings"`
+
 	// For the check "routes".
 	Routes api.RoutesStatus `json:"routes"`
 	Drift  api.Drift        `json:"drift"` // the drift of all nodes, as this node sees it
 
-	Sources      []api.Source  `json:"sources,omitempty"`
-	EmptyRegions []EmptyRegion `json:"empty_regions,omitempty"`
+	Sources []api.Source `json:"sources,omitempty"`
 
 	Maintenance []string `json:"maintenance,omitempty"` // the hosts in maintenance mode
 
 	OpenGuards []OpenGuard `json:"open_guards,omitempty"`
 	// GuardsUnchecked says that OpenGuards describes an earlier table, because the audit is still running.
 	GuardsUnchecked bool `json:"guards_unchecked,omitempty"`
-
-	// TenantClashes describes how tenants of the route table conflict with stored tenants.
-	TenantClashes []string `json:"tenant_clashes,omitempty"`
-	// UnservedTenants describes the routes that must respond with 503 to tenants that they admit.
-	UnservedTenants []string `json:"unserved_tenants,omitempty"`
-	// MisplacedTenants describes the routes that send the requests of tenants out of their cells or regions.
-	MisplacedTenants []string `json:"misplaced_tenants,omitempty"`
 
 	// For the check "upstreams".
 	Upstreams []Upstream `json:"upstreams"`
@@ -63,8 +58,6 @@ type Facts struct {
 
 	LimitWaits []limitwaits.Frequent `json:"limit_waits,omitempty"`
 
-	HTTP3 *HTTP3 `json:"http3,omitempty"` // nil if no listener has HTTP/3
-
 	// For the check "errors".
 	Errors []Failure `json:"errors"` // within the last Recent
 
@@ -73,19 +66,14 @@ type Facts struct {
 	CAUnreachable string                    `json:"ca_unreachable,omitempty"`  // why the node cannot reach the ACME CA
 
 	Certificates []Certificate     `json:"certificates"`
-	Unissued     []api.Certificate `json:"unissued,omitempty"`   // could not be ordered by ACME
-	Unverified   []string          `json:"unverified,omitempty"` // upstreams whose endpoints may show any certificate
-	Keys         []string          `json:"keys"`                 // fingerprints of the gossip keys, primary key first; empty without a keyring
+	Unissued     []api.Certificate `json:"unissued,omitempty"` // could not be ordered by ACME
+	Keys         []string          `json:"keys"`               // fingerprints of the gossip keys, primary key first; empty without a keyring
 
 	// ListenerCertificates has the fingerprints of the HTTPS certificates, by their listener in the route table. The
 	// certificates in the node's settings have the empty name.
 	ListenerCertificates map[string][]string `json:"listener_certificates,omitempty"`
 
-	Enrolled     bool   `json:"enrolled,omitempty"`      // the node was set up by init or join, and renews its mesh certificate
-	RenewalError string `json:"renewal_error,omitempty"` // why it cannot renew that certificate
-
-	UnusableSecrets []string `json:"unusable_secrets,omitempty"` // why objects cannot use the current content of their secrets
-	FeatureProblems []string `json:"feature_problems,omitempty"` // failures that do not stop a route from serving, such as a call to a login provider
+	Enrolled bool `json:"enrolled,omitempty"` // the node was set up by init or join, and renews its mesh certificate
 
 	Sealed map[string]uint64 `json:"sealed,omitempty"` // packets that this node has encrypted with each key since it was installed
 

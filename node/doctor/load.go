@@ -55,12 +55,12 @@ func (r Survey) load() api.Check {
 	}
 	c.Findings = slices.Concat(
 		r.sheddingNodes(),
-		r.unsavedRoutes(),
-		r.frozenDisks(),
-		r.incompleteStarts(),
-		r.closedUDPPorts(),
+		r.reported("disk_unwritable"),
+		r.reported("disk_frozen"),
+		r.reported("file_locked", "file_damaged", "node_not_ready"),
+		r.reported("http3_port_closed"),
 	)
-	c.Notes = slices.Concat(r.smallUDPBuffers(), r.waitingLimits())
+	c.Notes = slices.Concat(r.reported("http3_buffer_small"), r.waitingLimits())
 	for _, of := range full.keys {
 		nodes := full.nodes[of]
 		upTo := ""

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/meshgw/meshgw/node/availability"
 	"github.com/meshgw/meshgw/node/doctor"
 )
 
@@ -17,14 +18,6 @@ func allFindings(r doctor.Survey) string {
 		}
 	}
 	return text.String()
-}
-
-func TestAFrozenDiskIsFound(t *testing.T) {
-	r := well()
-	r.Answers[0].Unfinished.Frozen = &doctor.FrozenDisk{Dir: "/var/lib/meshgw", Since: r.Now.Add(-time.Minute)}
-	if found := allFindings(r); !strings.Contains(found, "the disk of eu-1 is frozen") {
-		t.Errorf("got the findings %q", found)
-	}
 }
 
 func TestChecksThatTimedOutOnABusyMachineBlameNoFirewall(t *testing.T) {
@@ -41,7 +34,7 @@ func TestChecksThatTimedOutOnABusyMachineBlameNoFirewall(t *testing.T) {
 
 func TestAKeptDrainIsNotTakenForAForgottenOne(t *testing.T) {
 	r := well()
-	r.Answers[0].Unfinished = doctor.Unfinished{DrainedSince: r.Now.Add(-time.Hour), DrainKept: true}
+	r.Answers[0].Findings = availability.Drain{Since: r.Now.Add(-time.Hour), IsKept: true}.Findings("eu-1", r.Now)
 	if found := allFindings(r); found != "" {
 		t.Errorf("got the findings %q", found)
 	}

@@ -62,21 +62,22 @@ func (r Survey) members() api.Check {
 		links,
 		r.clocks(),
 		mismatches,
-		r.retiredKeys(),
-		r.otherMeshes(),
-		r.forgottenDrains(),
-		r.staleSettings(),
-		r.unreachedSeeds(),
+		r.reported("gossip_key_retired"),
+		r.reported("other_mesh"),
+		r.reported("drain_forgotten"),
+		r.reported("restart_needed", "settings_invalid"),
+		r.reported("no_routes"),
+		r.reported("seed_unreached"),
 		r.dnsFindings(),
+		r.reported("initial_keyring_outdated"),
 	)
-	c.Findings = append(c.Findings, r.outdatedInitialKeyrings()...)
 	builds := grouped(r, func(a NodeReport) []string { return []string{a.Build} })
 	if len(builds.keys) > 1 {
 		c.Notes = builds.findings("node_version", func(build string, nodes []string) (what, next string) {
 			return fmt.Sprintf("%s %s meshgw %s", joinSome(nodes), verb(len(nodes), "runs", "run"), build), showStatus
 		})
 	}
-	c.Notes = slices.Concat(c.Notes, r.keptDrains(), r.dnsNotes())
+	c.Notes = slices.Concat(c.Notes, r.reported("drain_kept"), r.dnsNotes())
 	return c
 }
 
@@ -133,10 +134,10 @@ func (r Survey) silentMembers(lost groups[string], strays groups[Stray]) (all []
 		switch {
 		case kind.onlyUDP:
 			found.What += ". UDP packets arrive, so TCP to the gossip port is probably blocked"
-			found.Next = onNode(names[0], showListeners)
+			found.Next = OnNode(names[0], showListeners)
 		case r.isCutOff():
 			found.What += ". No other node responds, so the network of " + r.Node + " is probably the cause"
-			found.Next = onNode(r.Node, showRoute(r.Answers[0].Members[0].Host))
+			found.Next = OnNode(r.Node, showRoute(r.Answers[0].Members[0].Host))
 		}
 		all = append(all, found)
 	}
@@ -345,7 +346,7 @@ func strayFindings(strays groups[Stray]) (all []api.Finding) {
 			What: fmt.Sprintf(format, s.Name, s.Address, joinSome(by), s.From) +
 				": start it with --advertise " + net.JoinHostPort(s.From, port),
 			Nodes: []string{s.Name},
-			Next:  onNode(s.Name, showListeners),
+			Next:  OnNode(s.Name, showListeners),
 		}
 		if host == s.From { // the address is right, but something blocks the port
 			finding.What = fmt.Sprintf(
@@ -355,7 +356,7 @@ func strayFindings(strays groups[Stray]) (all []api.Finding) {
 				s.Address,
 				port,
 			)
-			finding.Next = onNode(by[0], showRoute(host))
+			finding.Next = OnNode(by[0], showRoute(host))
 		}
 		all = append(all, finding)
 	}
@@ -426,7 +427,7 @@ func (r Survey) links(lost groups[string], strays groups[Stray]) (all []api.Find
 			}
 			all = append(
 				all,
-				api.Finding{Code: code, What: what, Nodes: pair[:], Next: onNode(a.Node, showRoute(m.Host))},
+				api.Finding{Code: code, What: what, Nodes: pair[:], Next: OnNode(a.Node, showRoute(m.Host))},
 			)
 		}
 	}
@@ -499,7 +500,7 @@ func wrongClock(node string, off time.Duration, others string) api.Finding {
 		Code:  "clock_wrong",
 		What:  fmt.Sprintf("the clock of %s is %v %s %s", node, skew, aheadOf(off), others),
 		Nodes: []string{node},
-		Next:  onNode(node, showClock),
+		Next:  OnNode(node, showClock),
 	}
 }
 

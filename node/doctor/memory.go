@@ -164,7 +164,7 @@ func (r Survey) recall(checks []api.Check) {
 			if p.Times > 1 {
 				again = fmt.Sprintf(", %d times", p.Times)
 			}
-			f.What = "until " + formatDuration(age) + " ago" + again + ": " + f.What
+			f.What = "until " + FormatDuration(age) + " ago" + again + ": " + f.What
 			c.Notes = append(c.Notes, f)
 			shown++
 		}

@@ -41,12 +41,12 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 		c.Findings,
 		harmful,
 		r.openGuards(false),
-		r.emptyRegions(),
+		r.reported("region_without_nodes"),
 		r.partialMaintenance(),
-		r.tenantClashes(),
-		r.misplacedTenants(),
-		r.unservedTenants(),
-		r.featureProblems(),
+		r.reported("tenant_clash"),
+		r.reported("tenants_misplaced"),
+		r.reported("tenants_unserved"),
+		r.reported("feature_failing"),
 	)
 	var pending groups[api.Pending]
 	var conflicts groups[int]
@@ -75,14 +75,6 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 	return c
 }
 
-// featureProblems reports the failures of features whose routes are still served.
-func (r Survey) featureProblems() []api.Finding {
-	found := grouped(r, func(a NodeReport) []string { return a.FeatureProblems })
-	return found.findings("feature_failing", func(problem string, nodes []string) (what, next string) {
-		return problem, onNode(nodes[0], showStatus)
-	})
-}
-
 // isSetting reports whether p is a setting that the release of a node does not know. Clients get the same from
 // the node.
 func isSetting(p api.Pending) bool { return p.Kind == "setting" }
@@ -95,15 +87,15 @@ func endedProcess(p api.Pending) bool { return p.Kind == "version" }
 func commandFor(p api.Pending, node string) string {
 	switch p.Code {
 	case api.PendingFileDiffers, api.PendingAwaitsNodes: // the command asks the nodes again
-		return onNode(node, diffFile(p.Name))
+		return OnNode(node, diffFile(p.Name))
 	case api.PendingNotDeleted:
-		return onNode(node, diffFile(p.Name)+" --prune")
+		return OnNode(node, diffFile(p.Name)+" --prune")
 	case api.PendingOnTrial:
 		return showTrial
 	case api.PendingFileInvalid:
-		return onNode(node, checkFile(p.Name))
+		return OnNode(node, checkFile(p.Name))
 	case api.PendingAddressInUse:
-		return onNode(node, showListeners)
+		return OnNode(node, showListeners)
 	case api.PendingSetAside:
 		return replaceTable(node)
 	case api.PendingNoListener:

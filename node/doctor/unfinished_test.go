@@ -7,7 +7,10 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/gossip"
+	"github.com/meshgw/meshgw/node/availability"
 	"github.com/meshgw/meshgw/node/doctor"
+	"github.com/meshgw/meshgw/node/startup"
 )
 
 func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
@@ -19,30 +22,15 @@ func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
 	}{
 		"drained for a quarter of an hour": {
 			func(r *doctor.Survey) {
-				r.Answers[1].Unfinished = doctor.Unfinished{DrainedSince: ago(15 * time.Minute), DrainedBy: "ann"}
+				r.Answers[1].Findings = availability.Drain{Since: ago(15 * time.Minute), By: "ann"}.Findings("eu-2", now)
 			},
 			"members", "eu-2 has been drained by ann for 15m0s", "meshgw undrain eu-2",
 		},
-		"drained a moment ago": {func(r *doctor.Survey) { r.Answers[1].Unfinished.DrainedSince = ago(time.Minute) }, "", "", ""},
-		"a certificate that could not be read": {
-			func(r *doctor.Survey) { r.Answers[2].Unfinished.Unread = []string{"tls.pem: no certificate in it"} },
-			"certificates", "us-1 could not reload a file: tls.pem: no certificate in it", "meshgw reload # on us-1, after you have corrected it",
-		},
-		"settings that wait for a restart": {
-			func(r *doctor.Survey) { r.Answers[2].Unfinished.RestartFor = []string{"listen.http", "node.zone"} },
-			"members", "us-1 needs a restart to use its new settings: listen.http, node.zone", "systemctl restart meshgw # on us-1",
-		},
-		"the same for a node without systemd": {
+		"drained a moment ago": {
 			func(r *doctor.Survey) {
-				r.Answers[2].Unfinished.RestartFor, r.Answers[2].Unfinished.Restart = []string{"listen.http"}, "kill 77"
+				r.Answers[1].Findings = availability.Drain{Since: ago(time.Minute)}.Findings("eu-2", now)
 			},
-			"members", "us-1 needs a restart to use its new settings: listen.http", "kill 77 # on us-1, then start it again as before",
-		},
-		"settings with a mistake": {
-			func(r *doctor.Survey) {
-				r.Answers[2].Unfinished.BadSettings = []string{"meshgw.yaml:2:1: unknown key x"}
-			},
-			"members", "us-1 would fail to restart with its current settings: meshgw.yaml:2:1: unknown key x", "meshgw reload # on us-1, after you have corrected them",
+			"", "", "",
 		},
 		"a rotation that waits for a dead node": {
 			func(r *doctor.Survey) {
@@ -60,42 +48,36 @@ func TestWhatWasLeftHalfDoneIsFound(t *testing.T) {
 		},
 		"a rotation under way": {func(r *doctor.Survey) { r.Answers[0].Unfinished.ManyKeys = ago(time.Minute) }, "", "", ""},
 		"files whose gossip key is missing": {
-			func(r *doctor.Survey) { r.Answers[2].Unfinished.Locked = []string{"/d/a.locked", "/d/b.locked"} },
+			func(r *doctor.Survey) {
+				r.Answers[2].Findings = startup.Problems{Locked: []string{"/d/a.locked", "/d/b.locked"}}.Findings("us-1")
+			},
 			"load", "us-1 cannot decrypt /d/a.locked and other files",
 			"meshgw reload # on us-1, after you add the old key to the end of the keyring file",
 		},
 		"a retired gossip key": {
-			func(r *doctor.Survey) { r.Answers[2].Unfinished.KeyRetired = ago(time.Minute) },
+			func(r *doctor.Survey) {
+				r.Answers[2].Findings = startup.Problems{KeyRetired: ago(time.Minute)}.Findings("us-1")
+			},
 			"members", "other nodes have retired the gossip key of us-1",
 			"meshgw reload # on us-1, after you copy the keyring file from a node with the new key",
 		},
 		"a damaged file": {
-			func(r *doctor.Survey) { r.Answers[2].Unfinished.Damaged = []string{"/d/a.damaged"} },
+			func(r *doctor.Survey) {
+				r.Answers[2].Findings = startup.Problems{Damaged: []string{"/d/a.damaged"}}.Findings("us-1")
+			},
 			"load", "has set it aside as /d/a.damaged", "rm /d/a.damaged # on us-1, if no entry is missing",
-		},
-		"a full disk": {
-			func(r *doctor.Survey) {
-				r.Answers[2].Unfinished.Unsaved = &doctor.Unsaved{Dir: "/var/lib/meshgw", Reason: "no space left on device"}
-			},
-			"load", "us-1 serves the newest routes, but cannot save them: no space left on device", "df -h /var/lib/meshgw # on us-1",
-		},
-		"a full disk with the newest routes": {
-			func(r *doctor.Survey) {
-				r.Answers[2].Unfinished.Unsaved = &doctor.Unsaved{Dir: "/var/lib/meshgw", Reason: "no space left on device", ButRoutes: true}
-			},
-			"load", "us-1 cannot save rate limit counts, bans or other files: no space left on device", "df -h /var/lib/meshgw # on us-1",
 		},
 		"a seed where nobody is": {
 			func(r *doctor.Survey) {
-				r.Answers[0].Unfinished.SeedsLost = []doctor.SeedLost{{Seed: "ap-1.example.com", Reason: "no such host"}}
+				r.Answers[0].Findings = startup.Problems{Seeds: []gossip.UnreachedSeed{{Seed: "ap-1.example.com", Reason: "no such host"}}}.Findings("eu-1")
 			},
 			"members", "the seed address ap-1.example.com has never been reached by eu-1: no such host", "meshgw status",
 		},
 		"a node that no seed has sent routes to": {
 			func(r *doctor.Survey) {
-				r.Answers[0].Unfinished = doctor.Unfinished{
-					AwaitsRoutes: "could not get the routes of the mesh: ap-1:7946: no such host", SeedsLost: []doctor.SeedLost{{Seed: "ap-1", Reason: "no such host"}},
-				}
+				r.Answers[0].Findings = startup.Problems{
+					AwaitsRoutes: "could not get the routes of the mesh: ap-1:7946: no such host", Seeds: []gossip.UnreachedSeed{{Seed: "ap-1", Reason: "no such host"}},
+				}.Findings("eu-1")
 			},
 			"members", "eu-1 has no routes yet and answers all requests with 503: could not get the routes of the mesh: ap-1:7946: no such host", "meshgw agent --help # start the node again, with --join and the address of a running node",
 		},

@@ -346,7 +346,7 @@ func (all *upstreamReports) test(s unhealthyEndpoint) string {
 	}
 	nodes := slices.Concat(all.out.nodes[s], slices.Sorted(maps.Keys(all.regions)))
 	at := slices.IndexFunc(nodes, func(node string) bool { return all.regions[node] == s.region })
-	return onNode(nodes[max(0, at)], testEndpoint(s.url))
+	return OnNode(nodes[max(0, at)], testEndpoint(s.url))
 }
 
 // withoutFailover notes upstreams that cannot fail over, in one note for each reason.

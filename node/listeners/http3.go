@@ -5,14 +5,10 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
-	"slices"
-	"syscall"
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/internal/state/datadir"
-	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/local"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -120,43 +116,4 @@ func (l *FromTable) closeHTTP3(open *tableListener) {
 	}
 	open.http3 = nil
 	open.http3Failure = ""
-}
-
-// HTTP3Facts describes the UDP ports of the settings and of the table. It returns nil if there are none.
-// It names at most maxFailures ports that could not be opened.
-func (l *FromTable) HTTP3Facts(maxFailures int) *doctor.HTTP3 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var facts doctor.HTTP3
-	var buffers []int
-	if l.ports.HTTP3 != nil {
-		buffers = append(buffers, receiveBuffer(l.ports.HTTP3.Socket))
-	}
-	for _, name := range slices.Sorted(maps.Keys(l.open)) {
-		switch open := l.open[name]; {
-		case open.http3 != nil:
-			buffers = append(buffers, receiveBuffer(open.http3.Socket))
-		case open.http3Failure != "" && len(facts.Closed) < maxFailures:
-			facts.Closed = append(facts.Closed, "listener "+name+" does not serve HTTP/3: "+open.http3Failure)
-		}
-	}
-	switch {
-	case len(buffers) > 0:
-		facts.ReceiveBuffer = slices.Min(buffers)
-	case len(facts.Closed) == 0:
-		return nil
-	}
-	return &facts
-}
-
-// receiveBuffer returns the size of a socket's receive buffer in bytes, or zero if it is unknown.
-func receiveBuffer(socket net.PacketConn) (size int) {
-	if conn, ok := socket.(syscall.Conn); ok {
-		if raw, err := conn.SyscallConn(); err == nil {
-			_ = raw.Control(func(fd uintptr) {
-				size, _ = syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF)
-			})
-		}
-	}
-	return max(0, size)
 }

@@ -15,6 +15,13 @@ import (
 // FactsService is called by other nodes: it returns the doctor.Facts of this node.
 const FactsService = "facts"
 
+// Facts returns the answer of FactsService, which is sent as JSON.
+func (rep *Reporter) Facts() any {
+	sent := rep.withFields0100(rep.facts())
+	sent.Clock = rep.Self.Now().UTC() // again, because the old fields take time
+	return sent
+}
+
 // Doctor collects the facts of all nodes and returns a diagnosis.
 func (rep *Reporter) Doctor(ctx context.Context) api.Diagnosis {
 	now := rep.Self.Now().UTC()
@@ -26,7 +33,7 @@ func (rep *Reporter) Doctor(ctx context.Context) api.Diagnosis {
 
 // survey sorts the results of FactsService, and adds what gossip knows about the nodes whose facts are missing.
 func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
-	answers, unanswered := calls.Decode[doctor.Facts](results)
+	answers, unanswered := calls.Decode[sentFacts](results)
 	for _, a := range answers {
 		// Another node can answer, for example at a loopback address, which every machine has.
 		if a.Value.Node != a.Node {
@@ -34,7 +41,8 @@ func survey(m *members.List, results []calls.Result) (round doctor.Survey) {
 			unanswered = append(unanswered, api.Unanswered{Node: a.Node, Reason: reason})
 			continue
 		}
-		round.Answers = append(round.Answers, doctor.NodeReport{Facts: a.Value, Asked: a.Sent, Answered: a.Received})
+		report := doctor.NodeReport{Facts: a.Value.current(), Asked: a.Sent, Answered: a.Received}
+		round.Answers = append(round.Answers, report)
 	}
 	slices.SortFunc(unanswered, func(a, b api.Unanswered) int { return cmp.Compare(a.Node, b.Node) })
 	tooOld := members.Before(roster.OldestCapability, m.All())

@@ -33,9 +33,9 @@ const (
 	maxAutomatic = 100 // certificates by ACME
 )
 
-// Facts returns the facts of this node for the doctor of another one. In a large mesh only the reporters of each
+// facts returns the facts of this node for the doctor of another one. In a large mesh only the reporters of each
 // region probe all others: a thousand nodes would send a million packets, and lists as long.
-func (rep *Reporter) Facts() (f doctor.Facts) {
+func (rep *Reporter) facts() (f doctor.Facts) {
 	// The traffic is read before the facts, because their clock must be read last.
 	traffic := trafficHistory(rep.Observability.Traffic)
 	table := rep.Routes.Table()
@@ -65,35 +65,6 @@ func (rep *Reporter) routeTrends() routetrends.Reporter {
 	}
 }
 
-// emptyRegions returns the regions without nodes that the route table or endpoint sets refer to.
-func (rep *Reporter) emptyRegions() (all []doctor.EmptyRegion) {
-	known := rep.KnownRegions()
-	place := map[[2]string]int{}
-	add := func(region, effect, kind, name string) {
-		i, ok := place[[2]string{region, effect}]
-		if !ok {
-			i = len(all)
-			place[[2]string{region, effect}] = len(all)
-			all = append(all, doctor.EmptyRegion{
-				Region: region,
-				Kind:   kind,
-				Name:   name,
-				Reason: known.Explain(region, effect),
-			})
-		}
-		all[i].Objects++
-	}
-	for _, r := range known.OfTable(rep.Routes.Table()) {
-		add(r.Region, r.Effect, r.Object.Kind, r.Object.Name)
-	}
-	for name, region := range rep.Sets.Parts() {
-		if _, hasNodes := known[region]; !hasNodes {
-			add(region, "nothing updates its addresses", doctor.KindEndpointSet, name)
-		}
-	}
-	return all[:min(len(all), maxFailures)]
-}
-
 // diagnoseSelf diagnoses this node by what it knows without asking others. Its traffic is left out: what is unusual once
 // is not wrong later.
 func (rep *Reporter) diagnoseSelf() api.Diagnosis {
@@ -107,7 +78,7 @@ func (rep *Reporter) diagnoseSelf() api.Diagnosis {
 // factsWith returns the facts of this node, without its traffic. A node that states lacks counts as reachable.
 func (rep *Reporter) factsWith(states map[string]reach.State) doctor.Facts {
 	status := rep.statusWithoutUpstreams()
-	unfinished := rep.Unfinished()
+	unfinished := rep.unfinished()
 	upstreams, upstreamUses := rep.upstreamFacts(unfinished.ClosedWays)
 	f := doctor.Facts{
 		Node:         rep.Self.Config.Node.Name,
@@ -140,27 +111,14 @@ func (rep *Reporter) factsWith(states map[string]reach.State) doctor.Facts {
 	f.Maintenance = status.MaintenanceHosts()
 	f.DrainedRegions = status.DrainedRegions()
 	f.DNS = rep.DNS.Facts(status.Listen)
-	f.HTTP3 = rep.Listeners.HTTP3Facts(maxFailures)
 	f.LimitWaits = rep.frequentLimitWaits()
 	f.Sources = status.Sources
-	f.EmptyRegions = rep.emptyRegions()
-	problems := rep.FeatureProblems()
-	f.FeatureProblems = problems[:min(len(problems), maxFailures)]
-	unusable := rep.Secrets.Problems()
-	f.UnusableSecrets = unusable[:min(len(unusable), maxFailures)]
-	f.TenantClashes = rep.Tenants.Clashes(maxFailures)
-	f.UnservedTenants = rep.Tenants.Unserved(rep.Routes.Table(), maxFailures)
-	f.MisplacedTenants = rep.Tenants.Misplaced(rep.Routes.Table(), maxFailures)
 	f.OpenGuards, f.GuardsUnchecked = rep.guards.openGuards(rep.Routes.Table())
-	f.Unverified = unverified(rep.Routes.Table())
 	f.Keys, f.Sealed = rep.Keys.Usage(rep.Self.Now().UTC())
 	f.Started = rep.Self.Started.UTC()
 	f.Unfinished = unfinished
-	if e := rep.Enrollment; e != nil {
-		f.Enrolled = true
-		f.RenewalError = e.RenewalError()
-		f.Unfinished.Revoking = e.Revoking()
-	}
+	f.Enrolled = rep.Enrollment != nil
+	f.Findings = append(rep.PartFindings(), rep.ownFindings()...)
 	f.RPC = rep.Addresses.All().RPC
 	if past := rep.findings.past.Load(); past != nil {
 		f.Past = *past
@@ -346,17 +304,6 @@ func (rep *Reporter) frequentLimitWaits() (all []limitwaits.Frequent) {
 		}
 	}
 	return all
-}
-
-// unverified returns the first upstreams of a table whose endpoints may show any certificate.
-func unverified(t *routetable.Table) (upstreams []string) {
-	for _, s := range t.CompiledUpstreams() {
-		hasTLS := func(a routetable.Address) bool { return a.TLS }
-		if s.TLS.InsecureSkipVerify && slices.ContainsFunc(s.Endpoints, hasTLS) && len(upstreams) < maxFailures {
-			upstreams = append(upstreams, s.Name)
-		}
-	}
-	return upstreams
 }
 
 // Certificates returns the certificates that this node uses, with at most mostAutomatic of the certificates by ACME.

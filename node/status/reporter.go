@@ -3,11 +3,10 @@ package status
 import (
 	"encoding/json"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/gossip/retiredkeys"
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
-	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/availability"
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/endpointsets"
@@ -37,8 +36,6 @@ type Reporter struct {
 	Members       *members.List
 	Reach         *reach.Monitor
 	Keys          *members.Keys
-	RetiredKeys   *retiredkeys.List
-	States        *saved.Table
 	Record        *meshrecord.Record
 	Routes        *routes.Routes
 	Trials        *trials.Trials
@@ -63,6 +60,7 @@ type Reporter struct {
 	Reloads       *Reloads
 
 	Caller          *members.Caller
+	PartFindings    func() []api.Finding
 	FeatureStatus   func() map[string]json.RawMessage
 	FeatureProblems func() []string
 	IsDiverted      func(*routetable.CompiledRoute) bool

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,7 +38,14 @@ func (p *process) works(line string) {
 // commandsOfTheDoctor reads those that its findings can have; see the test of that package.
 func commandsOfTheDoctor(t *testing.T, arguments map[string]string) (all []string) {
 	t.Helper()
-	source := repo.Read(t, "node/doctor/commands.go")
+	var source []byte
+	for _, path := range repo.Glob(t, "node/doctor/commands.go", "node/*/findings.go") {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		source = append(source, text...)
+	}
 	for _, m := range regexp.MustCompile(`"((?:meshgw|ip|ss|date) [^"]*)"`).FindAllStringSubmatch(string(source), -1) {
 		line := m[1]
 		if line == "meshgw remove " {
@@ -49,7 +57,9 @@ func commandsOfTheDoctor(t *testing.T, arguments map[string]string) (all []strin
 			}
 			line += arguments[line]
 		}
-		all = append(all, line)
+		if !slices.Contains(all, line) {
+			all = append(all, line)
+		}
 	}
 	if len(all) < 15 {
 		t.Fatalf("found only %q", all)
