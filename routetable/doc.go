@@ -20,5 +20,6 @@
 //
 // It is pure: it reads no file, clock or network. Of its subpackages, match finds the route of a
 // request, check has rules that many fields share, and canonical normalizes hosts and paths.
-// routefile reads and writes route files, and replica keeps the table in sync between nodes.
+// routefile reads and writes route files, filesync decides how a watched file changes the table, and
+// replica keeps the table in sync between nodes.
 package routetable

@@ -17,7 +17,7 @@
 // Two more packages have such a file, because their conversions need a loaded state:
 //
 //   - internal/state/saved: only a state's decoder can tell a file without a checksum from a damaged file
-//   - node/routes: a source.json without objects is completed from the route file and the table
+//   - routetable/filesync: a source.json without objects is completed from the route file and the table
 //
 // The files of that name in node/limits and node/limits/books have the step for monthly counts.
 package migrate

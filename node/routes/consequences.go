@@ -6,12 +6,13 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/filesync"
 	"github.com/meshgw/meshgw/routetable/replica"
 )
 
 // orphanedRoutes warns of each listener that p deletes or renames while routes still list it.
 func (r *Routes) orphanedRoutes(p *replica.PreparedEdit) (warnings routetable.Problems) {
-	listedBy := map[string][]sourceObject{}
+	listedBy := map[string][]filesync.Object{}
 	var deleted []string
 	for _, c := range p.Diff() {
 		if c.Kind == routetable.KindListener && c.After == nil {
@@ -25,7 +26,7 @@ func (r *Routes) orphanedRoutes(p *replica.PreparedEdit) (warnings routetable.Pr
 	for _, rule := range p.Table().CompiledRoutes() {
 		for _, name := range rule.Spec.Listeners {
 			if routes, isDeleted := listedBy[name]; isDeleted {
-				listedBy[name] = append(routes, sourceObject{ID: rule.Spec.ID().String()})
+				listedBy[name] = append(routes, filesync.Object{ID: rule.Spec.ID().String()})
 			}
 		}
 	}

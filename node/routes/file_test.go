@@ -213,7 +213,7 @@ func TestWhatWasAppliedByAnOlderVersionGoesOnBeingRead(t *testing.T) {
 			t.Parallel()
 			n := newFileNode(t, "r=one", "s=one", "t=one")
 			n.apply("r=edited")
-			older := map[string]string{"path": n.file.path, "sha256": n.file.applied.SHA256}
+			older := map[string]string{"path": n.file.path, "sha256": n.file.record.SHA256}
 			data, err := json.Marshal(older)
 			if err == nil {
 				err = os.WriteFile(filepath.Join(n.dir, "data", "source.json"), data, 0o600)

@@ -5,16 +5,13 @@ import (
 	"errors"
 	"time"
 
-	"github.com/meshgw/meshgw/internal/files"
-	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/routetable/replica"
-	"github.com/meshgw/meshgw/routetable/routefile"
+	"github.com/meshgw/meshgw/routetable/filesync"
 )
 
 // StartTimeout is how long a node without peers waits for another one to start.
 const StartTimeout = 5 * time.Second
 
-// watch applies changes of the file until ctx ends.
+// watch waits for changes of the file and applies them, until ctx ends.
 func (f *routeFile) watch(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -42,7 +39,7 @@ func (f *routeFile) watch(ctx context.Context) {
 		// The files are watched before they are read, so that no change is missed.
 		w := watchFiles(f.watchedPaths())
 		err := f.applyIfChanged()
-		if f.isAwaitingMesh() && errors.Is(err, replica.ErrStale) {
+		if f.isAwaitingMesh() { // the table of the mesh has arrived during the look
 			f.acceptMeshTable()
 		}
 		if asked != nil {
@@ -50,7 +47,6 @@ func (f *routeFile) watch(ctx context.Context) {
 			asked = nil
 		}
 		f.findDeleted()
-		f.endWait()
 		f.markSettled()
 		for due := false; !due; {
 			due = true
@@ -70,23 +66,6 @@ func (f *routeFile) watch(ctx context.Context) {
 				}
 			}
 		}
-	}
-}
-
-func (f *routeFile) isAwaitingMesh() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.awaitsMesh
-}
-
-// endWait unsets awaitsMesh and reports that to the mesh.
-func (f *routeFile) endWait() {
-	f.mu.Lock()
-	waited := f.awaitsMesh
-	f.awaitsMesh = false
-	f.mu.Unlock()
-	if waited {
-		f.routes.mesh.ReportChanged()
 	}
 }
 
@@ -121,72 +100,37 @@ func (f *routeFile) waitForMeshTable(ctx context.Context) bool {
 // acceptMeshTable records the content of the file as seen, without applying it, because the
 // table of the mesh is used.
 func (f *routeFile) acceptMeshTable() {
-	f.endWait()
-	f.setError(nil)
+	f.advance(fileLook{})
 	read, err := f.read()
 	if err != nil {
 		return // applyIfChanged reports the error
 	}
-	file, err := routefile.Decode(files.Lookup, read.sources...)
+	file, err := read.decode()
 	if err != nil {
 		return // applyIfChanged reports the error
 	}
-	objects := f.markUnapplied(sourceObjects(file))
-	hidden := map[string]bool{}
-	var new []sourceObject
-	for _, o := range objects {
-		hidden[o.ID] = o.Hidden
-		if o.Hidden {
-			new = append(new, o)
-		}
-	}
-	f.setHidden(objects, hidden)
-	if len(new) > 0 {
-		f.log.Warn().Str("file", f.path).Int("differences", len(new)).Str("objects", summaryOfNames(new)).
+	record, hidden := filesync.Joined(read.describe(file), f.table())
+	f.mu.Lock()
+	f.hidden = hidden
+	f.mu.Unlock()
+	if len(hidden) > 0 {
+		f.log.Warn().Str("file", f.path).Int("differences", len(hidden)).Str("objects", summaryOfNames(hidden)).
 			Msg("using the routes of the mesh. This node's route file differs and will be applied after its next change")
 	}
-	applied := appliedSource{Path: f.path, SHA256: read.sum, Files: read.paths, Objects: objects}
-	if err := f.saveApplied(applied); err != nil {
+	if err := f.save(record); err != nil {
 		f.log.Error().Err(err).Msg("could not save the state of the route file")
 	}
 }
 
-// reapplyLost repeats changes of the file that were made without contact to other nodes and
-// lost against older edits of the mesh. It repeats a tenant only if that leaves its access as repairTenants has merged
-// it, because the file may have keys that those edits have revoked.
+// reapplyLost makes the next look repeat the changes of the file that were made without contact to other nodes, and
+// that have lost against older edits of the mesh.
 func (f *routeFile) reapplyLost() {
-	alone := f.applied.Alone
-	if alone == "" {
+	if f.record.Alone == "" {
 		return
 	}
-	f.routes.repairTenants()
-	lost := map[string]bool{}
-	for _, c := range f.routes.store.Conflicts() {
-		if c.Loser.String() == alone && !c.Resolved && (c.Kind != routetable.KindTenant || f.keepsAccess(c)) {
-			lost[c.Kind+"/"+c.Name] = true
-		}
-	}
-	next := f.applied
-	next.Alone = ""
-	next.Objects = nil
-	for _, o := range f.applied.Objects {
-		if !lost[o.ID] {
-			next.Objects = append(next.Objects, o)
-		}
-		delete(lost, o.ID)
-	}
-	for id := range lost { // deleted from the file
-		next.Objects = append(next.Objects, sourceObject{ID: id, File: f.path})
-	}
-	f.applied = next
-	f.compared = false
-}
-
-// keepsAccess reports whether the tenant that has lost a conflict has the access that the route table gives it.
-func (f *routeFile) keepsAccess(c replica.Conflict) bool {
-	loser := tenantOf(c.Kind, c.LoserData)
-	current := f.routes.store.Table().Tenant(c.Name)
-	return loser != nil && current != nil && haveSameAccess(loser, current.Spec)
+	f.routes.repairTenants() // a tenant is compared with its merged access
+	f.record = f.record.WithoutLost(f.path, f.table())
+	f.isCompared = false
 }
 
 // recheckTimeout is how long RecheckFile waits for a slow disk, or for the mesh at the start of the node.

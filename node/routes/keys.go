@@ -2,7 +2,6 @@ package routes
 
 import (
 	"bytes"
-	"encoding/json"
 	"slices"
 	"strings"
 
@@ -66,22 +65,13 @@ func (k tenantKeys) notIn(others tenantKeys) (names []string) {
 	return names
 }
 
-// tenantOf parses the content of an object. It returns nil for a deleted object, and for other kinds.
-func tenantOf(kind string, content []byte) *routetable.Tenant {
-	t := new(routetable.Tenant)
-	if kind != routetable.KindTenant || json.Unmarshal(content, t) != nil {
-		return nil
-	}
-	return t
-}
-
 // KeysOnlyOnTrial names the tenants that get API keys from the changes of a trial, although the route file doc has just
 // been applied without these keys. If isWhole is set, a tenant that the file leaves out counts too. It returns "" if
 // there are no such tenants.
 func (r *Routes) KeysOnlyOnTrial(changes []trial.Change, doc []byte, isWhole bool) (string, error) {
 	tried := tenantKeys{}
 	for _, c := range changes {
-		tried.add(tenantOf(c.Kind, c.After))
+		tried.add(routetable.ParseTenant(c.Kind, c.After))
 	}
 	if len(tried) == 0 {
 		return "", nil

@@ -44,7 +44,7 @@ func TestAChangeThatIsOverruledDuringALookIsNotTried(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustApply(t, n.Routes, []byte(release("one", "cell: c1, "+identifiedBy("b"))), api.ApplyOptions{})
-	if err := n.file.check(file, replica.Edit{Part: true}); !errors.Is(err, replica.ErrStale) {
+	if err := n.file.check(file, "", replica.Edit{Part: true}); !errors.Is(err, replica.ErrStale) {
 		t.Errorf("got %v, want a stale edit", err)
 	}
 }
@@ -59,7 +59,6 @@ func TestAWatchedFileTakesAwayWhileItsOtherChangesWaitForANode(t *testing.T) {
 			}
 			return r.file.applyIfChanged()
 		}
-		r.file.endWait()
 		if err := look(release("one", firstSettings)); err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +82,7 @@ routes: [{name: api, auth: {api_key: {}}, plans: [pro], cell_upstreams: {%s}}]`,
 	first := acmeOf(n.Routes)
 	replace(file("c2", "b", "c1: u, c2: u"))
 	replace(file("c1", "a", "c1: u"))
-	if now := acmeOf(n.Routes); !haveSameAccess(first, now) {
+	if now := acmeOf(n.Routes); !first.HasAccessOf(now) {
 		t.Errorf("acme has the cell %s and the keys %v", now.Cell, now.Keys())
 	}
 }

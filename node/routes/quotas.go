@@ -32,7 +32,7 @@ func (r *Routes) restartedQuotas(p *replica.PreparedEdit) routetable.Problems {
 		case routetable.KindLimit:
 			e.changeLimit(limitOf(c.Before), limitOf(c.After))
 		case routetable.KindTenant:
-			e.changeTenant(tenantOf(c.Kind, c.Before), tenantOf(c.Kind, c.After))
+			e.changeTenant(routetable.ParseTenant(c.Kind, c.Before), routetable.ParseTenant(c.Kind, c.After))
 		case routetable.KindRoute:
 			e.changeRoute(c)
 		}
@@ -69,8 +69,8 @@ func changesMonthlyQuota(c replica.Change) bool {
 		l := limitOf(c.Before)
 		return l != nil && l.Spec.HasMonthlyRate()
 	}
-	before := tenantOf(c.Kind, c.Before)
-	after := tenantOf(c.Kind, c.After)
+	before := routetable.ParseTenant(c.Kind, c.Before)
+	after := routetable.ParseTenant(c.Kind, c.After)
 	return before != nil && after != nil && before.HasMonthlyRate() && ownLimitOf(before).N != ownLimitOf(after).N
 }
 

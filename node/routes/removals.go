@@ -2,7 +2,6 @@ package routes
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
@@ -27,7 +26,8 @@ const maxLosses = 5
 func checkNoLoss(p *replica.PreparedEdit) error {
 	var losses []string
 	for _, c := range p.Diff() {
-		if loss := tenantOf(c.Kind, c.Before).LossIn(tenantOf(c.Kind, c.After)); loss != "" {
+		before := routetable.ParseTenant(c.Kind, c.Before)
+		if loss := before.LossIn(routetable.ParseTenant(c.Kind, c.After)); loss != "" {
 			losses = append(losses, "tenant "+c.Name+" "+loss)
 		}
 	}
@@ -75,7 +75,7 @@ func splitLosses(changes []replica.Change) (losses, heirs []tenantChange) {
 	formerKeys := map[string]bool{}
 	var formerIdentities []*routetable.Tenant
 	for _, c := range changes {
-		t := tenantChange{tenantOf(c.Kind, c.Before), tenantOf(c.Kind, c.After)}
+		t := tenantChange{routetable.ParseTenant(c.Kind, c.Before), routetable.ParseTenant(c.Kind, c.After)}
 		if t.before.LossIn(t.after) == "" {
 			heirs = append(heirs, t)
 			continue
@@ -137,70 +137,3 @@ func (f *routeFile) applyAccess(changes []tenantChange, edit replica.Edit) (*rep
 	r := f.routes
 	return r.commitEdit(func() (*replica.PreparedEdit, error) { return r.store.Prepare(edit) }, false)
 }
-
-// recordAccess records what applyLosses has applied of a change whose rest is pending, at this node or at another one
-// that watches the same file. If the file takes the change back, that must count as a change again.
-func (f *routeFile) recordAccess(now []sourceObject, c sourceChange) error {
-	if f.applied.Path != f.path {
-		return nil
-	}
-	was := make(map[string]sourceObject, len(f.applied.Objects))
-	for _, o := range f.applied.Objects {
-		was[o.ID] = o
-	}
-	var written []sourceObject
-	isApplied := map[string]bool{}
-	for _, o := range now {
-		if !c.write[o.id()] {
-			continue
-		}
-		if data := f.withAppliedAccess(was[o.ID].Data, o); data != nil {
-			o.Data = data
-			written = append(written, o)
-			isApplied[o.ID] = true
-		}
-	}
-	for _, object := range c.remove {
-		if id := routetable.ParseID(object); id.Kind == routetable.KindTenant && !f.routes.store.Trace(id, nil).There {
-			isApplied[object] = true
-		}
-	}
-	if len(isApplied) == 0 {
-		return nil
-	}
-	return f.saveApplied(f.applied.replacing(isApplied, written))
-}
-
-// withAppliedAccess returns the tenant that was last applied, with the access that it has now in both the file and the
-// route table. It returns nil if there is nothing new to record.
-func (f *routeFile) withAppliedAccess(last []byte, now sourceObject) []byte {
-	id := now.id()
-	inFile := tenantOf(id.Kind, now.Data)
-	if inFile == nil {
-		return nil
-	}
-	before := tenantOf(id.Kind, last)
-	if before == nil {
-		if f.routes.store.Trace(id, now.Data).Holds {
-			return now.Data
-		}
-		return nil
-	}
-	inTable := f.routes.store.Table().Tenant(id.Name)
-	if inTable == nil {
-		return nil
-	}
-	applied := before.WithAccessOf(inFile)
-	if inTable.Spec.Cell != inFile.Cell { // see keepCellsThatNeedTheTrial
-		applied.Cell = before.Cell
-		inFile.Cell = inTable.Spec.Cell
-	}
-	if haveSameAccess(before, applied) || !haveSameAccess(inTable.Spec, inFile) {
-		return nil
-	}
-	data, _ := json.Marshal(applied) // both tenants were decoded from JSON
-	return data
-}
-
-// haveSameAccess reports whether two tenants have the same keys, identity, cell and regions.
-func haveSameAccess(a, b *routetable.Tenant) bool { return a.LossIn(b) == "" && b.LossIn(a) == "" }

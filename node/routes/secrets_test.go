@@ -171,7 +171,7 @@ func TestARouteFileWithPasswordsThatOthersCanReadIsWarnedOf(t *testing.T) {
 		}
 		n.start()
 		var log strings.Builder
-		n.file.log, n.file.compared = zerolog.New(&log), false
+		n.file.log, n.file.isCompared = zerolog.New(&log), false
 		if err := n.file.applyIfChanged(); err != nil {
 			t.Fatal(err)
 		}

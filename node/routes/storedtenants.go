@@ -59,8 +59,8 @@ func (r *Routes) checkStoredCopies(p *replica.PreparedEdit) error {
 		if c.Kind != routetable.KindTenant || !r.cfg.StoredTenants.Has(c.Name) {
 			continue
 		}
-		before := tenantOf(c.Kind, c.Before)
-		after := tenantOf(c.Kind, c.After)
+		before := routetable.ParseTenant(c.Kind, c.Before)
+		after := routetable.ParseTenant(c.Kind, c.After)
 		if after == nil || before.LossIn(after) == "" {
 			continue
 		}
@@ -147,7 +147,7 @@ func (r *Routes) tenantWarnings(p *replica.PreparedEdit) (warnings routetable.Pr
 	var formerPlans []string
 	for _, c := range p.Diff() {
 		formerPlans = append(formerPlans, plansOf(c.Kind, c.Before)...)
-		t := tenantOf(c.Kind, c.After)
+		t := routetable.ParseTenant(c.Kind, c.After)
 		if t == nil {
 			continue
 		}

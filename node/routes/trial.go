@@ -11,6 +11,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/filesync"
 	"github.com/meshgw/meshgw/routetable/replica"
 	"github.com/meshgw/meshgw/routetable/routefile"
 	"github.com/meshgw/meshgw/routetable/trial"
@@ -173,7 +174,7 @@ func (r *Routes) Candidate(changes []trial.Change) (*routetable.Table, error) {
 // ApplyTrial applies the changes of a trial as one edit.
 func (r *Routes) ApplyTrial(changes []trial.Change, author, message string) (api.Applied, error) {
 	edit := replica.Edit{Author: author, Message: message, At: r.cfg.Now()}
-	if path, isFile := strings.CutPrefix(author, fileAuthor); isFile {
+	if path, isFile := strings.CutPrefix(author, filesync.AuthorPrefix); isFile {
 		edit.Source = path
 	}
 	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) { return r.prepareTrial(changes, edit) }, false)

@@ -2,10 +2,7 @@ package routes
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/internal/files"
@@ -67,32 +64,4 @@ func (w *fileWatch) waitQuiet(ctx context.Context, shrunk func() bool) {
 			return
 		}
 	}
-}
-
-var errBeingWritten = errors.New(
-	"a program is still writing the file. The node reads it when that program closes it, or on `meshgw reload`",
-)
-
-// watchedPaths returns the route file, and the files and unmatched patterns that it referred to when it was last read.
-func (f *routeFile) watchedPaths() []string {
-	return slices.Concat([]string{f.path}, f.paths, f.unmatched)
-}
-
-// readFinished is like read, but fails if a file is being written. A part of a file can be valid, and lack a guard.
-func (f *routeFile) readFinished() (readFiles, error) {
-	if path := f.writers.unfinished(f.watchedPaths()); path != "" {
-		return readFiles{}, fmt.Errorf("%s: %w", path, errBeingWritten)
-	}
-	known := f.watchedPaths()
-	before := files.Look(known...)
-	read, err := f.read()
-	f.unmatched = read.nothing
-	// This also finds a new file that a pattern includes, and a write that began during the read.
-	if path := f.writers.unfinished(f.watchedPaths()); path != "" {
-		return readFiles{}, fmt.Errorf("%s: %w", path, errBeingWritten)
-	}
-	if f.writers != nil && !files.Look(known...).Equal(before) { // a write has also ended during the read
-		return readFiles{}, fmt.Errorf("%s: %w", f.path, errBeingWritten)
-	}
-	return read, err
 }
