@@ -24,7 +24,7 @@ const (
 
 // probation notes which table this node takes up, and keeps the last one that has served for a
 // while. If the process dies of a new table, the next run serves the last one. It implements
-// replica.Guard.
+// replica.Gate.
 type probation struct {
 	dir        *datadir.Dir
 	isSetAside func(version string) bool // whether a node reports that; nil = there are no others
@@ -58,12 +58,12 @@ func openProbation(dir *datadir.Dir, now time.Time) *probation {
 	return p
 }
 
-// Waits implements replica.Guard.
+// Waits implements replica.Gate.
 func (p *probation) Waits(t replica.NewTable) bool {
 	return p.aside().holds(t)
 }
 
-// IsSetAside implements replica.Guard.
+// IsSetAside implements replica.Gate.
 func (p *probation) IsSetAside(newest crdt.Stamp) bool {
 	if a := p.aside(); a != nil && a.writes[0].Stamp == newest {
 		return true
@@ -71,7 +71,7 @@ func (p *probation) IsSetAside(newest crdt.Stamp) bool {
 	return p.isSetAside != nil && p.isSetAside(newest.String())
 }
 
-// Warned implements replica.Guard. A node without an older table takes the new one all the same.
+// Warned implements replica.Gate. A node without an older table takes the new one all the same.
 func (p *probation) Warned(t replica.NewTable) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -84,7 +84,7 @@ func (p *probation) Warned(t replica.NewTable) {
 	}
 }
 
-// Taking implements replica.Guard.
+// Taking implements replica.Gate.
 func (p *probation) Taking(t replica.NewTable) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -97,7 +97,7 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 	}
 	r.node, r.mesh, r.trials = unstarted{r}, unstarted{r}, unstarted{r}
 	r.probation = openProbation(dir, cfg.Now())
-	r.store.SetGuard(r.probation)
+	r.store.SetGate(r.probation)
 	if err := r.restore(); err != nil {
 		return nil, fmt.Errorf("read table: %w", err)
 	}

@@ -59,7 +59,7 @@ func (s *Store) outgoing() (st *state, header []byte) {
 // table up before it knows that. The caller holds mu.
 func (s *Store) header() []byte {
 	b := messageHeader()
-	if newest := s.state.newest(); s.guard != nil && s.guard.IsSetAside(newest) {
+	if newest := s.state.newest(); s.gate != nil && s.gate.IsSetAside(newest) {
 		b = appendStamp(b, 4, newest)
 	}
 	return b

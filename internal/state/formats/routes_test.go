@@ -69,7 +69,7 @@ func (s *schema) objectOfProgram(t *testing.T) {
 }
 
 // crashedGate says that every table has crashed a node.
-type crashedGate struct{ replica.Guard }
+type crashedGate struct{ replica.Gate }
 
 func (crashedGate) IsSetAside(crdt.Stamp) bool { return true }
 
@@ -105,7 +105,7 @@ func (s *schema) oldTable(t *testing.T) {
 		t.Errorf("got the digest %v", digest)
 	}
 
-	store.SetGuard(crashedGate{})
+	store.SetGate(crashedGate{})
 	delta, err := store.Delta(early)
 	must(t, err)
 	if got := at(s.decode(t, "Routes", delta), "set_aside", "version").Uint(); got != newest.Version {

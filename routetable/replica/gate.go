@@ -9,10 +9,10 @@ import (
 	"github.com/meshgw/meshgw/internal/state/crdt"
 )
 
-// Guard decides whether a Store serves a new table. While it does not, the old table stays in
+// Gate decides whether a Store serves a new table. While it does not, the old table stays in
 // service and the state is replicated as usual. The methods are called under the lock of the
 // Store and must not call it.
-type Guard interface {
+type Gate interface {
 	// Waits reports whether the table is not to be served yet.
 	Waits(t NewTable) bool
 	// Taking is called before the table is compiled and served.
@@ -24,23 +24,23 @@ type Guard interface {
 	Warned(t NewTable)
 }
 
-// SetGuard sets the gate for later changes.
-func (s *Store) SetGuard(g Guard) {
+// SetGate sets the gate for later changes.
+func (s *Store) SetGate(g Gate) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.guard = g
+	s.gate = g
 }
 
 // waits reports whether the table of next is not to be served yet. The caller holds mu.
 func (s *Store) waits(next *state) bool {
-	return s.guard != nil && s.guard.Waits(NewTable{next, s.served})
+	return s.gate != nil && s.gate.Waits(NewTable{next, s.served})
 }
 
 // warn passes on that the sender of next has said that a table is set aside, if next is that
 // table and not in service. The caller holds mu.
 func (s *Store) warn(next *state, setAside crdt.Stamp) {
-	if s.guard != nil && setAside == next.newest() && !s.served.includes(setAside) {
-		s.guard.Warned(NewTable{next, s.served})
+	if s.gate != nil && setAside == next.newest() && !s.served.includes(setAside) {
+		s.gate.Warned(NewTable{next, s.served})
 	}
 }
 

@@ -39,7 +39,7 @@ func put(t *testing.T, s *replica.Store, status int, names ...string) {
 func TestATableWaitsUntilOneOfItsObjectsIsWrittenAgain(t *testing.T) {
 	t.Parallel()
 	s, door := replica.NewStore("a"), new(doorkeeper)
-	s.SetGuard(door)
+	s.SetGate(door)
 	put(t, s, 200, "r")
 	before := s.Served().Changesets()
 	other := replica.NewStore("b")
@@ -99,7 +99,7 @@ func TestATableWaitsUntilOneOfItsObjectsIsWrittenAgain(t *testing.T) {
 func TestATableInServiceNeverWaits(t *testing.T) {
 	t.Parallel()
 	s, door := replica.NewStore("a"), new(doorkeeper)
-	s.SetGuard(door)
+	s.SetGate(door)
 	put(t, s, 200, "r")
 	door.writes = s.Served().WritesSince(nil)
 	put(t, s, 200, "x")
