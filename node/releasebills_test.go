@@ -33,7 +33,7 @@ func TestTheBillInTheBackupOfRelease080IsExact(t *testing.T) {
 func checkOnlyBill(t *testing.T, cfg settings.Config, want int64) {
 	t.Helper()
 	for range 2 {
-		env := dayOf090()
+		env := dayOfSample(t, "0.9.0")
 		whileRunningIn(t, cfg, env, func(n *Node) {
 			page := statementsOf(t, n, "")
 			total := int64(0)

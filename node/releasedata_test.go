@@ -50,10 +50,13 @@ var sampleTimes = map[string]string{
 	"0.8.0.backup": "2027-01-03T02:21:00Z",
 	"0.9.0":        "2027-01-05T15:00:00Z",
 	"0.9.0.backup": "2027-01-05T15:00:00Z",
+
+	"0.10.0":        "2027-01-09T23:00:00Z",
+	"0.10.0.backup": "2027-01-09T23:00:00Z",
 }
 
-// The dumps in testdata/dumps show what release 0.9.0 reads from the samples up to its own. The flag -update records the
-// dump of a new sample, and never changes a dump.
+// The dumps in testdata/dumps show what release 0.9.0 reads from the samples up to its own, and what each later release
+// reads from its own samples. The flag -update records the dump of a new sample, and never changes a dump.
 func TestTheDataOfEveryReleaseOpensCompletely(t *testing.T) {
 	t.Parallel()
 	directories, _ := filepath.Glob(filepath.Join(repo.Path(t, sampleDirectories), "*"))
@@ -298,7 +301,9 @@ func (s sample) dump(t *testing.T, n *Node) string {
 	} {
 		get(path)
 	}
-	dropPlacementTimes(dump["/v1/tenant-export"])
+	if sampleTimes[s.name] <= sampleTimes["0.9.0"] {
+		dropPlacementTimes(dump["/v1/tenant-export"])
+	}
 	var list struct{ Tenants []struct{ Name string } }
 	if err := json.Unmarshal(get("/v1/tenants"), &list); err != nil {
 		t.Fatal(err)
@@ -326,7 +331,7 @@ func (s sample) dump(t *testing.T, n *Node) string {
 	return string(text) + "\n"
 }
 
-// dropPlacementTimes removes the fields of an export that the release of the dumps does not have.
+// dropPlacementTimes removes the fields of an export that the dumps of 0.9.0 do not have.
 func dropPlacementTimes(export any) {
 	tenants, _ := export.(map[string]any)["tenants"].([]any)
 	for _, tenant := range tenants {

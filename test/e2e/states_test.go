@@ -24,9 +24,10 @@ import (
 // The directory of 0.7.0 has stored tenants. Package node/limits tests its monthly counts, which end by the clock.
 // The directory of 0.8.0 has checksums, a mesh ID, a drained region and tenants with a billing day.
 // The directory of 0.9.0 has all of that, a ledger, a retired key and a tenant with a cell. Package node tests its counts.
+// The directory of 0.10.0 adds statements, a closed month and a tenant with its own quota.
 func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"} {
+	for _, release := range []string{"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t)
@@ -50,24 +51,25 @@ func TestTheDataDirectoriesOfAllReleasesOpenCompletely(t *testing.T) {
 			if !strings.Contains(secrets, "kept") || strings.Contains(secrets, "removed") || !strings.Contains(sets, "127.0.0.1:3000") {
 				t.Errorf("got\n%s%s", secrets, sets)
 			}
-			if release == "0.4.0" || release == "0.9.0" {
+			hasAll := release == "0.9.0" || release == "0.10.0"
+			if release == "0.4.0" || hasAll {
 				w.says(a, 0, []string{"status"}, "nomad owns 1 object, last wrote at")
 			}
 			if release == "0.5.0" || release == "0.9.0" { // a restarted node uses the addresses of such a set only after the next write
 				w.says(a, 0, []string{"endpoint-set", "list", "-o", "json"}, `"web.shop"`, `"lifetime": "24h0m0s"`, `"node": "a"`)
 			}
-			if release == "0.6.0" || release == "0.9.0" {
+			if release == "0.6.0" || hasAll {
 				checkKeptDrainAndReset(t, a)
 			}
-			if release == "0.7.0" || release == "0.8.0" || release == "0.9.0" {
+			if release == "0.7.0" || release == "0.8.0" || hasAll {
 				checkStoredTenants(t, a)
 			}
-			if meshID, ok := map[string]string{"0.8.0": "bce04e33dc44331a", "0.9.0": "cc7ee00ce85228e1"}[release]; ok {
+			if meshID, ok := map[string]string{"0.8.0": "bce04e33dc44331a", "0.9.0": "cc7ee00ce85228e1", "0.10.0": "5b1fcbc708a52c3a"}[release]; ok {
 				w.says(a, 0, []string{"status"}, meshID)
 				w.says(a, 0, []string{"region", "list"}, "database migration")
 				w.says(a, 0, []string{"tenant", "show", "valid", "-o", "json"}, `"billing_day": 15`)
 			}
-			if release == "0.9.0" {
+			if hasAll {
 				w.says(a, 0, []string{"tenant", "show", "acme", "-o", "json"}, `"cell": "c1"`, `"uk"`)
 			}
 		})
@@ -84,7 +86,7 @@ func checkStoredTenants(t *testing.T, p *process) {
 	}
 }
 
-// checkKeptDrainAndReset checks the samples of 0.6.0 and 0.9.0. Two clients had used up a burst of 20,000 that refills by one
+// checkKeptDrainAndReset checks the samples of 0.6.0, 0.9.0 and 0.10.0. Two clients had used up a burst of 20,000 that refills by one
 // request a day, and the client "reset" was then reset.
 func checkKeptDrainAndReset(t *testing.T, p *process) {
 	t.Helper()

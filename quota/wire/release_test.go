@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// messagesOf090 is the content of the sample, which has every kind of message and every flag of release 0.9.0.
-func messagesOf090() []Message {
+// messagesOfThePreviousRelease is the content of the sample, which has every kind of message and every flag of release 0.10.0.
+func messagesOfThePreviousRelease() []Message {
 	return []Message{
 		{Kind: KindReport, Report: Report{Key: 11, Limit: 12, Seq: 13, EntryID: 14, Base: 1000, Count: 1250, Demand: 99.5, Claim: 7.25, Want: 40, Starving: true}},
 		{Kind: KindReport, Report: Report{Key: 15, Limit: 16, Seq: 17, Claim: 3, Standing: true}},
@@ -27,9 +27,9 @@ func messagesOf090() []Message {
 	}
 }
 
-func TestEveryMessageOfRelease090IsRead(t *testing.T) {
+func TestEveryMessageOfThePreviousReleaseIsRead(t *testing.T) {
 	t.Parallel()
-	datagram, err := os.ReadFile("testdata/datagram.0.9.0")
+	datagram, err := os.ReadFile("testdata/datagram.0.10.0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestEveryMessageOfRelease090IsRead(t *testing.T) {
 	if want := (Header{Node: 0x0102030405060708, Incarnation: 3}); err != nil || from != want {
 		t.Fatalf("got the sender %+v and the error %v, want %+v", from, err, want)
 	}
-	if want := messagesOf090(); !reflect.DeepEqual(got, want) {
+	if want := messagesOfThePreviousRelease(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
 }
