@@ -6,7 +6,7 @@ import (
 )
 
 // FailedMembers returns the failed members, including those that only other nodes list because they failed before the
-// client's node joined. Nodes before version 0.5.0 do not have this call.
+// client's node joined.
 func (c *Client) FailedMembers(ctx context.Context) ([]Member, error) {
 	return get[[]Member](ctx, c, "/v1/mesh/failed", nil)
 }

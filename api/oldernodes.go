@@ -18,13 +18,13 @@ const typeTooOld = "urn:meshgw:problem:node-too-old"
 // It is false if p is nil.
 func (p *Problem) IsTooOld() bool { return p != nil && p.Type == typeTooOld }
 
-// releases has a line PATH RELEASE or PATH?PARAMETER RELEASE for everything that 0.9.0 lacks.
+// releases has a line PATH RELEASE or PATH?PARAMETER RELEASE for everything that 0.10.0 lacks.
 //
 //go:embed releases.txt
 var releases string
 
 // releaseOf returns the release that added a path or, if parameter is set, that query parameter of the path. It is empty
-// if 0.9.0 has it.
+// if 0.10.0 has it.
 func releaseOf(path, parameter string) string {
 	for line := range strings.Lines(releases) {
 		target, release, _ := strings.Cut(strings.TrimSpace(line), " ")

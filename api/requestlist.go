@@ -27,8 +27,7 @@ type RequestFilter struct {
 
 	Region string // the region of the node that received the request from the client
 
-	// HasError selects the requests with any error code of the gateway. Nodes before 0.10.0 ignore it when another
-	// node asks them.
+	// HasError selects the requests with any error code of the gateway.
 	HasError bool
 }
 

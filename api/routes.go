@@ -54,12 +54,11 @@ type ApplyOptions struct {
 	Source string
 
 	// Partial means that the file has only the new and changed objects of Source, so only the objects in Delete are
-	// deleted. Nodes before version 0.4.0 reject it with status 400.
+	// deleted.
 	Partial bool
 
 	// Delete lists the objects of Source that a Partial change deletes, separated by commas, as in
-	// "route/cart,upstream/cart". Objects that do not exist are ignored. Nodes before version 0.7.0 reject it with
-	// status 400.
+	// "route/cart,upstream/cart". Objects that do not exist are ignored.
 	Delete string
 
 	// Restricted is set by the admin server if the caller does not have the role write. The caller then sees no

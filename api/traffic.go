@@ -32,7 +32,7 @@ type TrafficRates struct {
 	BytesOut float64      `json:"bytes_out"` // The bytes of response bodies per second.
 }
 
-// StatusCounts counts requests by the first digit of their status. Nodes that are too old to count them report zeros.
+// StatusCounts counts requests by the first digit of their status.
 type StatusCounts struct {
 	None          float64 `json:"none"` // The requests that got no response, including those whose client gave up waiting.
 	Informational float64 `json:"1xx"`  // The responses with a status from 100 to 199.
@@ -81,7 +81,7 @@ type RouteErrors struct {
 	RPS    float64 `json:"rps"`    // The requests per second.
 	Errors float64 `json:"errors"` // The failed requests per second: server errors, incomplete responses, and clients that gave up waiting. Maintenance mode and `respond` do not count.
 
-	Hanging int `json:"hanging,omitzero"` // The number of requests in progress that have waited for a response five seconds longer than is usual for the route. Nodes before 0.10.0 do not count them.
+	Hanging int `json:"hanging,omitzero"` // The number of requests in progress that have waited for a response five seconds longer than is usual for the route.
 }
 
 // RegionFlow is the rate of requests that one region sends to another.

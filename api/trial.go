@@ -90,8 +90,7 @@ type GrowRequest struct {
 	Share string `json:"share,omitempty"` // The new share, such as `25%`. If it is absent, the next step begins.
 }
 
-// Trials returns the running trial and those that have ended. Nodes of older releases return a
-// *Problem with status 404.
+// Trials returns the running trial and those that have ended.
 func (c *Client) Trials(ctx context.Context) (Trials, error) {
 	return get[Trials](ctx, c, "/v1/routes/trial", nil)
 }

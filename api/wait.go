@@ -42,7 +42,7 @@ func (o WaitOptions) query() url.Values {
 }
 
 // WithWait returns a client whose changes of secrets and bans wait for other nodes. The field Wait of their results
-// counts these nodes. It is nil if the node is older than 0.8.0, and has made the change without waiting.
+// counts these nodes.
 func (c *Client) WithWait(o WaitOptions) *Client {
 	waiting := *c
 	waiting.wait = o

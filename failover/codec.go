@@ -41,7 +41,7 @@ func (l *Load) fields() protofields.Message {
 		1: &l.Upstream, 2: &l.Headroom, 3: &l.Foreign, 4: &l.Demand, 5: &l.Wanted,
 		6: (*uint8)(&l.Level.Basis), 7: (*uint8)(&l.Level.Fault),
 		8: &l.Level.Unhealthy, 9: &l.Level.Unusable, 10: &l.Level.Delayed, 11: &l.Level.Withheld,
-		12: &l.Questioned, 13: &l.Backlog, 14: &l.IsHurt, 15: (*uint64)(&l.MovesTo),
+		12: &l.Questioned, 14: &l.IsHurt, 15: (*uint64)(&l.MovesTo),
 	}
 }
 

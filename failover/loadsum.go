@@ -178,7 +178,6 @@ func (l *Load) add(o Load) {
 	l.Foreign += o.Foreign
 	l.Demand += o.Demand
 	l.Wanted += o.Wanted
-	l.Backlog += o.Backlog
 	l.IsHurt = l.IsHurt || o.IsHurt
 	l.MovesTo |= o.MovesTo
 }
@@ -197,12 +196,12 @@ func (s *LoadSum) dropOutdated(now time.Time) {
 
 // SplitLoads returns loads in parts of at most size bytes when encoded, whatever the rates are.
 func SplitLoads(loads []Load, size int) (parts [][]Load) {
-	const head, rates, level, verdict, moves = 8, 4 * 5, 7 * 2, 5 + 2, 11
+	const head, rates, level, verdict, moves = 8, 4 * 5, 7 * 2, 2, 11
 	first := 0
 	used := 0
 	for i, load := range loads {
 		next := head + len(load.Upstream) + rates + level
-		if load.IsHurt || load.Backlog > 0 {
+		if load.IsHurt {
 			next += verdict
 		}
 		if load.MovesTo != 0 {

@@ -117,10 +117,6 @@ type Load struct {
 	// MovesTo has the regions to which the node moves requests, other than its home region.
 	MovesTo RegionBits
 
-	// Backlog is what nodes of 0.9.0 publish and heed instead of IsHurt, and only if other regions reach the endpoints
-	// directly. It is the number of requests that wait for a connection to the endpoints of the node's region.
-	Backlog float64
-
 	// Questioned is set in the sum of a region if any of its nodes reports an impaired level.
 	Questioned bool
 }

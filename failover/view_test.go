@@ -97,8 +97,6 @@ func TestANodeHearsTheVerdictsOfOtherNodes(t *testing.T) {
 		{calm, calm, false},
 		{calm, failover.Load{IsHurt: true}, true},
 		{failover.Load{IsHurt: true}, calm, false},
-		{calm, failover.Load{Demand: 10, Backlog: 30}, true},
-		{calm, failover.Load{Demand: 10, Backlog: 1}, false},
 	} {
 		self, other := peer("x", "us", failover.Verdict{}, tt.own), peer("y", "us", failover.Verdict{}, tt.other)
 		if got := failover.NewView(self, []failover.Peer{other}).Region("a", "us", false).IsHurt; got != tt.want {

@@ -2,9 +2,7 @@ package node
 
 import (
 	"context"
-	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane/feature"
@@ -14,7 +12,6 @@ import (
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/members"
-	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/node/secrets"
 	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/node/tenants/usage"
@@ -125,24 +122,18 @@ func (n *Node) limitAdmin() limits.Admin {
 
 func (n *Node) usageAdmin() usage.Admin {
 	return usage.Admin{
-		Limits:        n.limitAdmin(),
-		Books:         n.limitState.Books(),
-		Statements:    n.statements,
-		Damage:        n.damage,
-		Node:          n.self.Config.Node.Name,
-		CheckUpgraded: n.checkUpgraded,
-		CallLive:      n.calls.CallLive,
+		Limits:     n.limitAdmin(),
+		Books:      n.limitState.Books(),
+		Statements: n.statements,
+		Damage:     n.damage,
+		Node:       n.self.Config.Node.Name,
+		CallLive:   n.calls.CallLive,
 	}
 }
 
-// checkUpgraded returns an *api.Problem while a member runs a release that would ignore a feature of statements.
+// checkUpgraded returns an *api.Problem while a member runs a release that would ignore a new feature.
 func (n *Node) checkUpgraded(feature string) error {
-	if older := members.Before(roster.Capability0100, n.members.All()); len(older) > 0 {
-		return api.NewProblem(http.StatusConflict,
-			"nothing was changed, because %s needs meshgw 0.10.0 on all nodes: upgrade or remove %s",
-			feature, strings.Join(older, ", "))
-	}
-	return nil
+	return members.CheckUpgraded(feature, n.members.All())
 }
 
 func (n *Node) eventLog() traffic.EventLog {

@@ -33,15 +33,9 @@ func printRouteList(w io.Writer, routes []api.RouteSummary) error {
 	t := newTable(w)
 	printf(t, "NAME\tHOSTS\tMATCH\tACTION\tADDRESSES\tAUTH\tLIMITS\tSOURCE\n")
 	for _, r := range routes {
-		conditions := r.Conditions
-		addresses := addressesText(r)
-		if conditions == nil { // the node is too old to send either
-			conditions = r.Match
-			addresses = "unknown"
-		}
 		printf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
-			r.Name, cmp.Or(firstFew(r.Hosts), "*"), cmp.Or(firstFew(conditions), "all requests"), r.Action,
-			addresses, orDash(firstFew(r.Auth)), orDash(firstFew(r.Limits)), orDash(r.Source))
+			r.Name, cmp.Or(firstFew(r.Hosts), "*"), cmp.Or(firstFew(r.Conditions), "all requests"), r.Action,
+			addressesText(r), orDash(firstFew(r.Auth)), orDash(firstFew(r.Limits)), orDash(r.Source))
 	}
 	return t.Flush()
 }

@@ -3,10 +3,8 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -34,9 +32,6 @@ func showUpstream(ctx context.Context, w io.Writer, client *api.Client, name, fo
 		return err
 	}
 	traffic, err := client.EndpointTraffic(ctx, true, name)
-	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusNotFound {
-		return nil // the node is too old to count the requests of endpoints
-	}
 	if err != nil {
 		return err
 	}

@@ -177,7 +177,7 @@ func checkTenantImport(
 		}
 		mistakes = append(mistakes, located...)
 		addTenantImport(&sum, result)
-		if room := result.Room; room != nil { // nodes of 0.9.0 do not report it
+		if room := result.Room; room != nil { // a batch with mistakes has none
 			neededKeys += room.NeededKeys
 			if err := checkRoom(*room, sum.Created, neededKeys); err != nil {
 				return sum, err

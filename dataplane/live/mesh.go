@@ -20,9 +20,6 @@ type Mesh struct {
 	Doubted         map[string]time.Time
 	ViewWithDoubted *failover.View
 
-	// Unlimiting has the regions with a gateway of 0.9.0, which does not limit the moved requests that it receives.
-	Unlimiting map[string]bool
-
 	// LostRegions has the regions in which nodes have failed and no node is alive.
 	LostRegions map[string]bool
 }

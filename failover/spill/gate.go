@@ -29,7 +29,7 @@ type Gate struct {
 	// hasGuests is set if nodes have published that they move requests here from other regions.
 	hasGuests bool
 
-	// isWanted is like hasGuests, but less exact. It includes the nodes of 0.9.0, and the requests that return here.
+	// isWanted is like hasGuests, but less exact. It includes the requests that return here.
 	isWanted bool
 }
 

@@ -38,9 +38,9 @@ type Situation struct {
 	// Home names the region that serves the node while all regions are healthy. It may be missing from Regions.
 	Home string
 
-	// HasLimitingGateways reports whether all requests for another region pass gateways that limit them. Otherwise
+	// HasLimitingGateways is set if the requests for other regions pass gateways, which limit them. Otherwise
 	// this node does.
-	HasLimitingGateways func(region string) bool
+	HasLimitingGateways bool
 
 	HasAlternative bool   // a region other than Home is available
 	HasTraffic     bool   // the node's clients have sent requests lately
@@ -100,7 +100,7 @@ func (m *Moves) Update(now time.Time, s Situation) (gates []Gate, rejected float
 	gates = make([]Gate, len(s.Regions))
 	for i, r := range s.Regions {
 		gates[i] = m.newGate(now, r, s.Split.Dark)
-		gates[i].decides = i == 0 || !s.HasLimitingGateways(r.Name)
+		gates[i].decides = i == 0 || !s.HasLimitingGateways
 	}
 	return gates, m.measure(now, s.Requests, gates)
 }

@@ -27,7 +27,7 @@ func (n *node) after(d time.Duration, level float64) (eu, us *spill.Gate) {
 		Regions:             []failover.Region{{Name: "eu", Health: level, HasGuests: n.hasGuests}, n.us},
 		Split:               &failover.RegionSplit{Levels: []float64{level, 1}, Shares: []float64{level, 1 - level}},
 		Home:                "eu",
-		HasLimitingGateways: func(string) bool { return n.hasGateways },
+		HasLimitingGateways: n.hasGateways,
 		HasAlternative:      true,
 		HasTraffic:          true,
 	})

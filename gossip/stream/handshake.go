@@ -157,8 +157,7 @@ func (s *Stream) readRejection(key, nonce []byte) error {
 	return &KeyError{KeyID: KeyID(key), Nonce: nonce, Explanation: explanation}
 }
 
-// rejection returns the reply to a dialer with an unknown key. It always begins with unknownKey, because release 0.8.0
-// would not recognise another byte as a rejection.
+// rejection returns the reply to a dialer with an unknown key.
 func (srv *Server) rejection(keyID, nonce []byte) []byte {
 	if srv.Explain == nil {
 		return []byte{unknownKey}

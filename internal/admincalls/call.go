@@ -16,7 +16,7 @@ import (
 type Call struct {
 	Pattern string // The method and the path, in the syntax of http.ServeMux.
 	ID      string // The name in generated clients, which cannot change after a release.
-	Since   string // The release that added the call, if that was later than 0.9.0.
+	Since   string // The release that added the call, if that was later than 0.10.0.
 	Roles   Roles
 	Group   string // The section of the reference. A call without a group is not described.
 	About   string // Its first sentence is the summary.

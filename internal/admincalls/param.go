@@ -20,7 +20,7 @@ type Param struct {
 	In       string
 	Type     string // The type in JSON Schema.
 	About    string // A parameter without this text is accepted, but not described.
-	Since    string // The release that added the parameter, if that was later than the call and 0.9.0.
+	Since    string // The release that added the parameter, if that was later than the call and 0.10.0.
 	Required bool   // This only describes the parameter. The handler reports that it is missing.
 	Check    func(value string) error
 }

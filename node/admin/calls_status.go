@@ -47,7 +47,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 					"show_values",
 					"Shows the descriptor values that the route table names, which may be secret. It needs the role "+
 						"`write`.",
-				).AddedIn("0.10.0"),
+				),
 			},
 			Result: []api.LimitUse{},
 			Handle: s.limits,

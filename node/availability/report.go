@@ -79,7 +79,6 @@ func NewReport(
 // State returns the report without addresses and routes.
 func (r *Report) State() roster.Report {
 	node := r.constant
-	node.Reports = roster.ReportsLevel
 	node.Weight = int(r.weight.Load())
 	node.Phase = r.Phase()
 	node.Load = *r.load.Load()

@@ -31,7 +31,7 @@ func (r Survey) members() api.Check {
 			Code:  "node_unsupported",
 			What:  u.Name + " " + u.Reason,
 			Nodes: []string{u.Name},
-			Next:  showStatus + " # stop the node or upgrade it to 0.9.0, and then run: meshgw remove " + u.Name,
+			Next:  showStatus + " # stop the node or upgrade it to 0.10.0, and then run: meshgw remove " + u.Name,
 		})
 	}
 	strays := r.strays()

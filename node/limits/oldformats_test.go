@@ -162,8 +162,6 @@ func stoppedAfter(t *testing.T, l *quota.Limit, requests int, messages ...[]byte
 // awaitsOpening is the message with which a node of 0.9.0 announces that it has found counts of 0.8.0.
 var awaitsOpening = protowire.AppendVarint(protowire.AppendTag(nil, 6, protowire.VarintType), 1)
 
-var peerOf090 = books.Peer{Name: "old", ID: 2, IsAlive: true, MayOpen: true}
-
 func TestEachKeyOpensWithItsLargestRecordAndKeepsItsQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := monthly(100)
@@ -312,7 +310,6 @@ func TestTheMigrationFinishesAnOpeningThat090Awaits(t *testing.T) {
 		a, dir := stoppedAfter(t, l, 7, awaitsOpening)
 		storeRecords(t, dir, homeRecord(a, l, 2, 100), homeRecord(a, l, a.self, 107))
 		a = migrateAndStart(t, dir, l)
-		a.setPeers(peerOf090)
 		a.serve(l, 3)
 		a.wantBill(t, l, 110, true)
 	})
@@ -332,12 +329,6 @@ func TestABillIsIncompleteWhileAnEarlierReleaseHoldsCounts(t *testing.T) {
 		l := monthly(1000)
 		a := startAlone(t, openTestDir(t), 1, l)
 		a.setPeers(books.Peer{Name: "older", ID: 3, IsAlive: true, IsOlder: true})
-		a.wantBill(t, l, 0, false)
-		a.setPeers(peerOf090)
-		a.wantBill(t, l, 0, true)
-		if err := a.state.books.Merge(awaitsOpening); err != nil {
-			t.Fatal(err)
-		}
 		a.wantBill(t, l, 0, false)
 		a.setPeers()
 		a.wantBill(t, l, 0, true)

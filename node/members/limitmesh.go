@@ -126,7 +126,6 @@ func (g LimitMesh) Peers() (peers []books.Peer) {
 		if info.Report.ID != "" {
 			peer.ID = limits.NodeID(info.Report.ID)
 			peer.IsOlder = info.Report.IsUnsupported()
-			peer.MayOpen = info.Report.Capability == roster.Capability090
 		}
 		peers = append(peers, peer)
 	}

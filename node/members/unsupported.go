@@ -3,6 +3,8 @@ package members
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -80,4 +82,15 @@ func Before(level int, all []Info) (names []string) {
 		}
 	}
 	return names
+}
+
+// CheckUpgraded returns an *api.Problem while a member would ignore a feature that is new in roster.CurrentRelease.
+func CheckUpgraded(feature string, all []Info) error {
+	older := Before(roster.CurrentCapability, all)
+	if len(older) == 0 {
+		return nil
+	}
+	return api.NewProblem(http.StatusConflict,
+		"nothing was changed, because %s needs meshgw %s on all nodes: upgrade or remove %s",
+		feature, roster.CurrentRelease, strings.Join(older, ", "))
 }

@@ -13,7 +13,7 @@ import (
 
 func TestTheDoctorNamesAnUnsupportedNodeAndShowsNothingOfItsAnswer(t *testing.T) {
 	t.Parallel()
-	m := besideOldNode(t, roster.Report{Build: "0.8.0", Capability: 5}, api.MemberAlive)
+	m := besideOldNode(t, roster.Report{Build: "0.9.0", Capability: 6}, api.MemberAlive)
 	results := members.RejectUnsupported([]calls.Result{
 		{Node: "a", Data: []byte(`{"node":"a"}`)},
 		{Node: "b", Data: []byte(`{"node":"b"}`)},
@@ -30,19 +30,19 @@ func TestTheDoctorNamesAnUnsupportedNodeAndShowsNothingOfItsAnswer(t *testing.T)
 			findings = append(findings, f.What)
 		}
 	}
-	if len(findings) != 1 || findings[0] != adviceFor080 {
-		t.Errorf("got the findings %q, want only %q", findings, adviceFor080)
+	if len(findings) != 1 || findings[0] != adviceFor090 {
+		t.Errorf("got the findings %q, want only %q", findings, adviceFor090)
 	}
 }
 
-const adviceFor080 = "old runs meshgw 0.8.0, which is too old for this mesh, so it gets no forwarded requests and bills are incomplete: upgrade it one release at a time to 0.9.0 or later, or stop it"
+const adviceFor090 = "old runs meshgw 0.9.0, which is too old for this mesh, so it gets no forwarded requests and bills are incomplete: upgrade it one release at a time to 0.10.0 or later, or stop it"
 
-// besideOldNode returns a mesh with a node of this release, a node of 0.9.0, a node without a report, and the node "old".
+// besideOldNode returns a mesh with a node of this release, a node of 0.10.0, a node without a report, and the node "old".
 func besideOldNode(t *testing.T, old roster.Report, status string) *members.List {
 	t.Helper()
 	reports := map[string]roster.Report{
-		"a":   {Build: "0.10.0", Capability: roster.CurrentCapability},
-		"b":   {Build: "0.9.0", Capability: roster.Capability090},
+		"a":   {Build: "0.11.0", Capability: roster.CurrentCapability},
+		"b":   {Build: "0.10.0", Capability: roster.Capability0100},
 		"old": old,
 	}
 	return testMembers(t, reports, member("a", api.MemberAlive), member("b", api.MemberAlive), member("joining", api.MemberAlive), member("old", status))

@@ -61,7 +61,7 @@ func (s *Store) Calls() []admincalls.Call {
 			Query:  admincalls.RejectUnknown,
 			Body:   api.TenantRequest{}, Result: api.TenantChange{},
 			Statuses: admincalls.Statuses{
-				409: "The route table has a tenant with this name, the mesh is full, or a node is too old.",
+				409: "The route table has a tenant with this name, or the mesh is full.",
 				422: "A name, the priority, the billing day or a quota is invalid, or a new tenant has no plan.",
 				507: admincalls.DiskFull,
 			},

@@ -33,8 +33,6 @@ type draft struct {
 	now    time.Time
 	tables []*routetable.Table
 
-	checkUpgraded func(what string) error // see Config.CheckUpgraded
-
 	placed placement.Counts       // the tenants whose plan, cell or regions the draft sets
 	moves  map[placement.Move]int // the same tenants, with what they had before
 
@@ -53,7 +51,6 @@ func (s *Store) commit(ctx context.Context, c change) (warnings []string, wait *
 	}
 	d := &draft{index: s.index, tables: s.cfg.Tables(), writes: map[string]*record{}, placed: placement.Counts{}}
 	d.moves = map[placement.Move]int{}
-	d.checkUpgraded = s.cfg.CheckUpgraded
 	if err := s.save(c, d); err != nil {
 		return nil, nil, err
 	}

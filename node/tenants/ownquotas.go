@@ -104,9 +104,6 @@ func (d *draft) setQuotas(name string, ids []uint64, changes map[string]api.OwnQ
 	if slices.ContainsFunc(quotas, func(q routetable.OwnQuota) bool { return !routetable.IsName(q.Limit) }) {
 		return invalid("quotas", fmt.Errorf("the name of a limit: %w", errName))
 	}
-	if err := d.checkUpgraded("a tenant's own quota or overage"); err != nil {
-		return err
-	}
 	d.set(kindQuotas, name, ids, &record{quotas: encodeQuotas(quotas)})
 	return nil
 }

@@ -87,12 +87,6 @@ func (d *draft) setBillingDay(name string, ids []uint64, day *int) error {
 	}
 	cycle := live.TenantCycle(a.tenant.CompiledTenant)
 	isChange := *day != cmp.Or(cycle.NewDay, cycle.FirstDay, billing.FirstDay)
-	if err := d.checkUpgraded("a change of the billing day"); err != nil {
-		if isChange {
-			return err
-		}
-		return nil
-	}
 	running := cycle.PeriodAt(d.now)
 	d.set(kindNewDay, name, ids, &record{billingDay: *day, from: running.Start.Unix(), until: running.End.Unix()})
 	if isChange {

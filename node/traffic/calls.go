@@ -54,8 +54,7 @@ func (l RequestLister) Calls() []admincalls.Call {
 					"error",
 					"Selects the requests with this error code of the gateway, such as `no_route`.",
 				),
-				admincalls.Boolean("has_error", "Selects the requests with any error code of the gateway.").
-					AddedIn("0.10.0"),
+				admincalls.Boolean("has_error", "Selects the requests with any error code of the gateway."),
 				admincalls.Duration(
 					"slower_than",
 					"Selects the requests that took longer than this duration, such as `500ms`.",

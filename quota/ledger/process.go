@@ -29,13 +29,13 @@ type Process struct {
 	StartedAt   int64 // in milliseconds since 1970
 }
 
-// These values of Process.Node mark the processes that represent a node of 0.8.0 or older. No node has these IDs.
+// These values of Process.Node mark the processes that represent a node of an unsupported release. No node has these IDs.
 const (
 	uncountedNode = math.MaxUint64     // see NoteUncounted
 	migratedNode  = math.MaxUint64 - 1 // see NoteMigrated
 )
 
-// IsUncounted reports whether the process represents a node of 0.8.0 or older.
+// IsUncounted reports whether the process represents a node of an unsupported release.
 func (p Process) IsUncounted() bool { return p.Node == uncountedNode || p.Node == migratedNode }
 
 // process is what the ledger knows of a process. A heartbeat travels behind all batches that its process has sealed
@@ -100,7 +100,7 @@ func (l *Ledger) End(id ProcessID) {
 	}
 }
 
-// NoteUncounted records that a node serves requests without writing batches. It adds a process that is always late, so
+// NoteUncounted records that a node may serve requests without writing batches. It adds a process that is always late, so
 // the gap outlasts the node until End is called. All replicas give that process the same ID.
 func (l *Ledger) NoteUncounted(now Now, name string) { l.expectOlder(now, uncountedNode, name) }
 

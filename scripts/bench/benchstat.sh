@@ -11,17 +11,10 @@ git worktree add --quiet --detach "$work/old" "$release"
 packages="failover internal/state/crdt internal/telemetry quota routetable routetable/replica test/proxy"
 both=
 for pkg in $packages; do
-	old=$pkg
-	if [ ! -d "$work/old/$old" ]; then
-		case $pkg in # where it is in 0.9.0
-		test/proxy) old=dataplane ;;
-		internal/state/crdt | internal/telemetry) old=$(basename "$pkg") ;;
-		*) continue ;; # it is new
-		esac
-	fi
+	[ -d "$work/old/$pkg" ] || continue # it is new
 	name=$(basename "$pkg") both="$both $(basename "$pkg")"
 	go test -c -o "$work/new-$name.test" "./$pkg"
-	(cd "$work/old" && go test -c -o "$work/old-$name.test" "./$old")
+	(cd "$work/old" && go test -c -o "$work/old-$name.test" "./$pkg")
 done
 for round in 1 2 3 4 5 6; do
 	for side in old new; do

@@ -74,7 +74,6 @@ func startMember(name, seed string, routes *replica.Store) (m *member, err error
 			Weight:     100,
 			StartedAt:  1,
 			Phase:      roster.Serving,
-			Reports:    roster.ReportsLevel,
 			Capability: roster.CurrentCapability,
 			Listeners:  "http",
 		},

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -93,21 +92,11 @@ func (p *probe) expectsMirroring() bool {
 
 // withPlacementConfirmed returns a route whose services may get the requests of every cell and region. The tenants
 // with cells and regions use all routes, so a node would otherwise refuse many of them.
-func (m *mesh) withPlacementConfirmed(route object) object {
-	if !m.checksPlacement {
-		return route
-	}
+func withPlacementConfirmed(route object) object {
 	route = maps.Clone(route)
 	ignored, _ := route["ignore_warnings"].([]any)
 	route["ignore_warnings"] = slices.Concat(ignored, []any{routetable.WarnIgnoresCells, routetable.WarnAuthServiceRegion})
 	return route
-}
-
-// knowsPlacementChecks reports whether the nodes know the names in withPlacementConfirmed, which an older release does not.
-func (m *mesh) knowsPlacementChecks() bool {
-	const doc = `routes: [{name: a, ignore_warnings: [ignores-cells], respond: {status: 200}}]`
-	applied, err := m.nodes[0].Admin.Apply(m.t.Context(), []byte(doc), api.ApplyOptions{DryRun: true})
-	return err == nil && len(applied.Warnings) == 0
 }
 
 // getsPageUnlessRegionsAreUnknown sends a request that is rejected before its credentials are read. If they could be

@@ -71,10 +71,7 @@ type mesh struct {
 	provider *oidctest.Provider
 	client   *client
 
-	limits     []any // the shared limits that the nodes accept
-	knowsCells bool  // the nodes accept the cells and regions of tenants, which an older release does not
-
-	checksPlacement bool // see knowsPlacementChecks
+	limits []any // the shared limits that the nodes accept
 
 	built   int    // how many combinations have got an ID
 	preview string // the header value that asks for the table on trial
@@ -121,8 +118,6 @@ func startMeshOf(t *testing.T, meshgw string, issuer *oidctest.Provider, behind 
 	m.nodes[1] = startNode(t, meshgw, dir, "us", append(args, "--join", m.nodes[0].Listen.Gossip))
 	m.putSecrets()
 	m.chooseLimits()
-	m.knowsCells = m.nodes[0].Admin.Validate(t.Context(), []byte(`tenants: [{name: a, cell: c1, identify: {mtls_san: a}}]`)) == nil
-	m.checksPlacement = m.knowsPlacementChecks()
 	m.storeTenants()
 	m.nodes[0].Apply(string(m.document(nil)))
 	for _, host := range []string{"open.test", "mirror.test", "pages.test"} {
@@ -145,23 +140,13 @@ func (m *mesh) chooseLimits() {
 	}
 }
 
-// knowsPlans reports whether the nodes accept plans, which an older release does not.
-func (m *mesh) knowsPlans() bool {
-	return slices.ContainsFunc(m.limits, func(limit any) bool { return limit.(object)["plan_rates"] != nil })
-}
-
 // storeTenants gives each user a stored tenant with the plan pro.
 func (m *mesh) storeTenants() {
-	if !m.knowsPlans() {
-		return
-	}
 	var batch api.TenantBatch
 	for _, user := range users() {
 		key := api.TenantKeyRecord{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("stored-key-"+user)))}
 		tenant := api.TenantRecord{Name: "stored-" + user, Plan: "pro", Keys: []api.TenantKeyRecord{key}}
-		if m.knowsCells {
-			tenant.Cell, tenant.Regions = placementOf(user)
-		}
+		tenant.Cell, tenant.Regions = placementOf(user)
 		batch.Tenants = append(batch.Tenants, tenant)
 	}
 	if _, err := m.nodes[0].Admin.ImportTenants(m.t.Context(), batch, api.TenantOptions{Wait: "all"}); err != nil {
@@ -233,14 +218,13 @@ func (m *mesh) document(all []*combination) []byte {
 		tenants = append(tenants,
 			object{"name": user, "identify": object{"header": "x-tenant", "value": user}},
 			object{"name": "key-" + user, "identify": object{"api_key_sha256": []string{hash}}})
-		if user != "user-eve" && m.knowsPlans() {
+		if user != "user-eve" {
 			for _, tenant := range tenants[len(tenants)-2:] {
 				tenant["plan"] = "pro"
-				if cell, regions := placementOf(user); m.knowsCells {
-					tenant["cell"] = cell
-					if regions != nil {
-						tenant["regions"] = regions
-					}
+				cell, regions := placementOf(user)
+				tenant["cell"] = cell
+				if regions != nil {
+					tenant["regions"] = regions
 				}
 			}
 		}
@@ -249,7 +233,7 @@ func (m *mesh) document(all []*combination) []byte {
 	doc["limits"] = m.limits
 	for _, c := range all {
 		for _, route := range c.routes {
-			doc["routes"] = append(doc["routes"].([]any), m.withPlacementConfirmed(route))
+			doc["routes"] = append(doc["routes"].([]any), withPlacementConfirmed(route))
 		}
 		for _, upstream := range c.upstreams {
 			doc["upstreams"] = append(doc["upstreams"].([]any), upstream)

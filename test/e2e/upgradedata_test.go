@@ -56,6 +56,8 @@ func (m *upgradeMesh) storeSamples() {
 		{"billing-day", m.storeBillingDay},
 		{"cell", m.storeCell},
 		{"extra", m.storeExtra},
+		{"own-quota", m.storeOwnQuota},
+		{"statement", m.storeStatement},
 		{"region-drain", m.storeRegionDrain},
 		{"mesh-id", m.storeMeshID},
 		{"history", m.storeHistory}, // last, because the history keeps 50 changes, and the whole test makes a few more
@@ -260,17 +262,10 @@ func (m *upgradeMesh) storeCell(name string) nodeCheck {
 
 // storeExtra raises a tenant's monthly quota. The check passes once the month has ended.
 func (m *upgradeMesh) storeExtra(name string) nodeCheck {
-	m.apply(`
-limits: [{name: %[1]s, key: tenant, rate: 20/month}]
-routes: [{name: %[1]s, match: [{path: /%[1]s}], auth: [{api_key: {}}], plans: [%[1]s], limits: [%[1]s], respond: {status: 200}}]`, name)
+	m.applyQuota(name)
 	m.command("tenant", "put", name, "--plan", name)
 	month := time.Now().UTC().Month()
-	if output, err := m.try("meshgw", "tenant", "extra", name, name, "500", "--admin", m.nodes[0].listen.Admin); err != nil {
-		if !strings.Contains(output, "needs meshgw 0.10.0 on all nodes") {
-			m.t.Fatalf("tenant extra: %v: %s", err, output)
-		}
-		return func(*process) error { return nil } // an upgraded node refuses it while older nodes run
-	}
+	m.command("tenant", "extra", name, name, "500")
 	return func(p *process) error {
 		usage, err := p.Admin.TenantUsage(m.t.Context(), name)
 		hasExtra := len(usage.Limits) == 1 && usage.Limits[0].Extra == 500
@@ -279,6 +274,46 @@ routes: [{name: %[1]s, match: [{path: /%[1]s}], auth: [{api_key: {}}], plans: [%
 		}
 		return nil
 	}
+}
+
+// storeOwnQuota gives a tenant its own monthly quota.
+func (m *upgradeMesh) storeOwnQuota(name string) nodeCheck {
+	m.applyQuota(name)
+	m.command("tenant", "put", name, "--plan", name, "--quota", name+"=70")
+	return func(p *process) error {
+		usage, err := p.Admin.TenantUsage(m.t.Context(), name)
+		if len(usage.Limits) != 1 || usage.Limits[0].Limit != 70 {
+			return errors.Join(err, fmt.Errorf("got the usage %+v", usage))
+		}
+		return nil
+	}
+}
+
+// storeStatement bills a request and removes its tenant, so that only the statement still has the tenant's name. The
+// check passes once the month has ended.
+func (m *upgradeMesh) storeStatement(name string) nodeCheck {
+	m.applyQuota(name)
+	m.command("tenant", "put", name, "--plan", name)
+	month := time.Now().UTC().Month()
+	if err := wantStatus(http.StatusOK, m.nodes[0].listen.HTTP, "/"+name, m.addKey(name, "only")); err != nil {
+		m.t.Fatal(err)
+	}
+	m.command("tenant", "remove", name)
+	return func(p *process) error {
+		rows, err := m.try("meshgw", "tenant", "usage", "--all", "-o", "json", "--admin", p.listen.Admin)
+		if !strings.Contains(rows, fmt.Sprintf(`"tenant": %q`, name)) && time.Now().UTC().Month() == month {
+			return errors.Join(err, fmt.Errorf("the statement is gone: %s", rows))
+		}
+		return nil
+	}
+}
+
+// applyQuota adds a route with a monthly quota. The route, its limit and its plan all have the given name.
+func (m *upgradeMesh) applyQuota(name string) {
+	m.t.Helper()
+	m.apply(`
+limits: [{name: %[1]s, key: tenant, rate: 20/month}]
+routes: [{name: %[1]s, match: [{path: /%[1]s}], auth: [{api_key: {}}], plans: [%[1]s], limits: [%[1]s], respond: {status: 200}}]`, name)
 }
 
 // storeRegionDrain drains the region us, which has no endpoint of the upstream, so that no request moves.

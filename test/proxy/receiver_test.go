@@ -22,23 +22,18 @@ import (
 )
 
 // throughGateways returns a node in eu whose endpoint refuses connections, and a gateway for each of the other regions of
-// the spec. The node is told that the gateways of the unlimiting regions run 0.9.0.
-func (n *virtualNet) throughGateways(spec *routetable.Spec, unlimiting map[string]bool) (eu *linked, others []*linked) {
+// the spec.
+func (n *virtualNet) throughGateways(spec *routetable.Spec) (eu *linked, others []*linked) {
 	u := &spec.Upstreams[0]
 	u.Failover = &routetable.Failover{}
-	mesh := &dataplane.Mesh{Links: map[string]string{}, Unlimiting: unlimiting}
+	mesh := &dataplane.Mesh{Links: map[string]string{}}
 	var peers []failover.Peer
 	for _, e := range u.Endpoints[1:] {
 		u.Failover.Regions = append(u.Failover.Regions, e.Region)
 	}
 	for _, region := range u.Failover.Regions {
 		name := region + "-1"
-		own := spec
-		if unlimiting[region] {
-			own = toUpstream(addressOf(u.Endpoints[1].URL)) // a node that knows no other region has no limit either
-			own.Upstreams[0].Endpoints[0].Region = region
-		}
-		g := n.startLinked(name, region, own)
+		g := n.startLinked(name, region, spec)
 		others = append(others, g)
 		mesh.Links[name] = g.link
 		loads := failover.Loads{Incarnation: 1, Region: region, Loads: []failover.Load{{Upstream: u.Name, Headroom: 1000}}}
@@ -56,22 +51,15 @@ func streamedPost() string {
 	return "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 30000\r\n\r\n" + strings.Repeat("x", 30000)
 }
 
-func TestMovedRequestsAreLimitedThroughAnyGateway(t *testing.T) {
+func TestMovedRequestsAreLimitedThroughAGateway(t *testing.T) {
 	t.Parallel()
-	for name, tt := range map[string]struct {
-		request string
-		isOld   bool
-	}{
-		"the gateway decides":    {request: get},
-		"a streamed body":        {request: streamedPost()},
-		"the gateway runs 0.9.0": {request: get, isOld: true},
-	} {
+	for name, request := range map[string]string{"the gateway decides": get, "a streamed body": streamedPost()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				n := newVirtualNet(t)
-				eu, _ := n.throughGateways(withoutEU(n.startSmallService("us").addr), map[string]bool{"us": tt.isOld})
-				got := eu.flood(t, tt.request)
+				eu, _ := n.throughGateways(withoutEU(n.startSmallService("us").addr))
+				got := eu.flood(t, request)
 				got.expectLimited(t, "us", "overloaded")
 				if counted := eu.tally(t, "meshgw_region_full_total", "us"); counted != float64(got.by["overloaded"]) {
 					t.Errorf("%v refusals are counted for %v", counted, got.by)
@@ -93,7 +81,7 @@ func TestARefusalAtAGatewayUsesNoRetry(t *testing.T) {
 		u := &spec.Upstreams[0]
 		u.Endpoints = append(u.Endpoints, routetable.Endpoint{URL: "http://" + n.startService("sa").addr, Region: "sa"})
 		u.Retries = &routetable.Retries{Attempts: 1}
-		eu, _ := n.throughGateways(spec, nil)
+		eu, _ := n.throughGateways(spec)
 		eu.flood(t, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nx").expectLimited(t, "us", "sa")
 	})
 }
@@ -105,7 +93,7 @@ func TestStreamedBodiesAvoidAFullRegion(t *testing.T) {
 		spec := withoutEU(n.startSmallService("us").addr)
 		u := &spec.Upstreams[0]
 		u.Endpoints = append(u.Endpoints, routetable.Endpoint{URL: "http://" + n.startService("sa").addr, Region: "sa"})
-		eu, _ := n.throughGateways(spec, nil)
+		eu, _ := n.throughGateways(spec)
 		if got := eu.flood(t, streamedPost()).by; got["us"] == 0 || got["us"]+got["sa"] < 390 {
 			t.Errorf("got %v, want sa to serve nearly all requests that us has no room for", got)
 		}
@@ -117,7 +105,7 @@ func TestAGatewayRefusesMovedRequestsAndNoneOfItsOwn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtualNet(t)
-		eu, others := n.throughGateways(withoutEU(n.startSmallService("us").addr), nil)
+		eu, others := n.throughGateways(withoutEU(n.startSmallService("us").addr))
 		var own sync.WaitGroup
 		for i := range 200 {
 			own.Go(func() {

@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -14,7 +13,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/node/members/roster"
 	"github.com/meshgw/meshgw/quota/billing"
 )
 
@@ -308,36 +306,6 @@ func TestARowAfterAResetAtAnotherNodeHasOnlyItsOwnQuota(t *testing.T) {
 			}
 			if want := []string{"2/100", "1/60"}; !slices.Equal(got, want) {
 				w.log.fail("%s has the rows %q, want %q", m.name, got, want)
-			}
-		}
-	})
-}
-
-func TestWhatOlderNodesWouldIgnoreIsRefusedUntilTheLastUpgrade(t *testing.T) {
-	bubble(t, scenario{seed: 1, nodes: 3, intactDisks: true, hasOwnRoutes: true}, func(w *world) {
-		w.applyEverywhere(billedRoutes)
-		w.machines[0].signUp("acme", 15)
-		client := w.machines[0].process.client
-		for _, capability := range []int{roster.Capability090, roster.CurrentCapability} {
-			w.machines[1].capability = capability
-			w.renew(w.machines[1], false)
-			time.Sleep(5 * time.Second)
-			put := func(r api.TenantRequest) error {
-				return failureOf(client.PutTenant(w.t.Context(), "acme", r, api.TenantOptions{}))
-			}
-			if err := put(api.TenantRequest{Plan: "pro", BillingDay: new(15)}); err != nil {
-				w.log.fail("the same billing day is refused: %v", err)
-			}
-			for i, err := range []error{
-				put(api.TenantRequest{BillingDay: new(20)}),
-				put(api.TenantRequest{Quotas: &map[string]api.OwnQuota{"calls": {Overage: new(int64(5))}}}),
-				failureOf(client.SetTenantExtra(w.t.Context(), "acme", "calls", 5)),
-			} {
-				problem, _ := errors.AsType[*api.Problem](err)
-				isRefused := problem != nil && problem.Status == http.StatusConflict
-				if isRefused != (capability == roster.Capability090) || (err != nil && !isRefused) {
-					w.log.fail("with the capability %d, change %d has the error %v", capability, i, err)
-				}
 			}
 		}
 	})

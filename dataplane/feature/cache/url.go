@@ -50,7 +50,7 @@ func withBarePaths(selectors ...string) (all []string) {
 }
 
 // selectorPath returns the path for a purge from a valid canonical.Target.Sent. Unlike the canonical path, it keeps an
-// escaped reserved character such as %40. Nodes of version 0.4.0 remove only the spelling that the purge has.
+// escaped reserved character such as %40.
 func selectorPath(sent []byte) (path []byte) {
 	for i := 0; i < len(sent); i++ {
 		c, isEscaped := unescapeAt(sent, i)

@@ -122,7 +122,7 @@ func (m *method) Authenticate(x *exchange.Exchange) *feature.AuthError {
 			"The login provider has not confirmed this login for over an hour, so open the page again to log in. `meshgw status` has the reason.",
 		)
 	}
-	// A refresh can lower the level of a login, and a node of 0.9.0 does not check that level.
+	// A refresh can lower the level of a login.
 	if m.needsConfirmation(s) || m.lacksToken(s, now) || m.unmetDemand(s.Claims) != nil {
 		return m.askForLogin(x)
 	}

@@ -134,7 +134,7 @@ func (s *schema) nodes(t *testing.T) {
 	report := s.expect(t, "Node", at(s.decode(t, "Map", changes), "records", "value").Bytes(), `
 		name: "Name" incarnation: 11 region: "Region" zone: "Zone" weight: 6 build: "Build" started_at: 9 phase: "Phase"
 		listen_http: "HTTP" listen_https: "HTTPS" listen_mesh: "Mesh" listen_admin: "Admin" listen_gossip: "Gossip" listen_rpc: "RPC"
-		listeners: "Listeners" authority: "Authority" reports: 7 limit_messages: 10
+		listeners: "Listeners" authority: "Authority" limit_messages: 10
 		load_cpu: 3 load_inflight: 8 load_requests_per_second: 17 load_descriptors: 11
 		routes_version: 7 routes_digest: "Digest" routes_applied_at: 9 routes_held: 4 routes_held_reason: "HeldReason"
 		routes_refused: "Refused" routes_brings: 6 routes_file: "File" routes_set_aside: "SetAside"
@@ -170,14 +170,13 @@ func (s *schema) health(t *testing.T) {
 
 	load := filled[failover.Load]()
 	load.Wanted = 1.5
-	load.Backlog = 3
 	load.MovesTo = 5
 	load.Level.Basis = failover.BasisIdle
 	load.Level.Fault = failover.FaultErrors
 	load.Level.Withheld = 100
 	loads := failover.Loads{Incarnation: 2, Region: "eu", Loads: []failover.Load{load}}
 	const text = `incarnation: 2 region: "eu" loads {upstream: "Upstream" headroom: 8 foreign: 7 demand: 6 wanted: 1.5
-		basis: IDLE fault: ERRORS unhealthy: 9 unusable: 8 delayed: 7 withheld: 100 questioned: true backlog: 3
+		basis: IDLE fault: ERRORS unhealthy: 9 unusable: 8 delayed: 7 withheld: 100 questioned: true
 		hurt: true moves_to: 5}`
 	readsBack(t, loads, failover.DecodeLoads, s.expect(t, "Loads", failover.AppendLoads(nil, loads), text))
 	s.expect(t, "Heartbeat", failover.AppendToldLoads(nil, "a", loads), `sender: "a" loads {`+text+`}`)
@@ -187,7 +186,7 @@ func (s *schema) health(t *testing.T) {
 func (s *schema) releasedStates(t *testing.T) {
 	for file, name := range map[string]string{
 		"data/bans.snapshot": "Bans", "data/limits.snapshot": "Map",
-		"messages-0.9.0/bans": "Bans", "messages-0.9.0/health": "Map", "messages-0.9.0/nodes": "Map", "messages-0.9.0/routes": "Routes",
+		"messages-0.10.0/bans": "Bans", "messages-0.10.0/health": "Map", "messages-0.10.0/nodes": "Map", "messages-0.10.0/routes": "Routes",
 	} {
 		data, err := os.ReadFile(repo.Path(t, "node/testdata/release", file))
 		must(t, err)

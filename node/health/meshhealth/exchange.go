@@ -180,7 +180,6 @@ func (x *Exchange) updateMesh(now time.Time) (changed bool) {
 func (x *Exchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 	m := &dataplane.Mesh{RoundTrip: map[string]time.Duration{}, Links: map[string]string{}, Trials: x.Trials()}
 	m.Doubted = map[string]time.Time{}
-	m.Unlimiting = map[string]bool{}
 	own := x.failoverPeer(x.Self())
 	m.Words = x.Health.VerdictChanges() // read before the reports, so that no change is missed
 	all := x.Members.All()
@@ -208,7 +207,6 @@ func (x *Exchange) meshSnapshot(now time.Time) *dataplane.Mesh {
 		}
 		if addr := members.ListenerAddr(report.Listen.Mesh, info.Member.Addr); addr != "" && report.Name != x.shunned {
 			m.Links[report.Name] = addr
-			m.Unlimiting[report.Region] = m.Unlimiting[report.Region] || report.Capability < roster.Capability0100
 		}
 	}
 	m.Words += xxhash.Sum64String(strings.Join(unreached, "/"))

@@ -51,8 +51,7 @@ type Peer struct {
 	ID      quota.NodeID // zero until the node's first report has arrived
 	RTT     time.Duration
 	IsAlive bool
-	IsOlder bool // its release has no ledger
-	MayOpen bool // it runs 0.9.0, which holds the counts of earlier releases until it has written an opening balance
+	IsOlder bool // its release is not supported, so the ledger may lack its requests
 }
 
 // message is a request or an answer of Service. A request with a digest asks for a delta.

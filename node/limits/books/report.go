@@ -69,16 +69,14 @@ func (b *Books) Gaps(month billing.Month, peers []Peer) (reasons []string) {
 	if names := olderNames(peers); b.IsActive() && len(names) > 0 {
 		reasons = append(
 			reasons,
-			"the counts lack the requests of these nodes, which run meshgw 0.8.0 or older: "+listNodes(names),
+			"the counts may lack requests of these nodes, which run meshgw 0.9.0 or older: "+listNodes(names),
 		)
 	} else if names := b.uncounted(month); len(names) > 0 {
 		reasons = append(
 			reasons,
-			"the counts may be wrong, because these nodes have run meshgw 0.8.0 or older in this mesh: "+
+			"the counts may be wrong, because these nodes have run meshgw 0.9.0 or older in this mesh: "+
 				listNodes(names)+". To accept that, run 'meshgw remove NAME'",
 		)
-	} else if b.ledger.AwaitsOpening() && slices.ContainsFunc(peers, func(p Peer) bool { return p.MayOpen }) {
-		reasons = append(reasons, "the nodes of meshgw 0.9.0 have not yet taken over the counts of meshgw 0.8.0")
 	}
 	if b.ledger.HasLostTenants(month) {
 		reasons = append(reasons, DroppedCounts)
@@ -120,7 +118,7 @@ func listNodes(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
 }
 
-// olderNames returns the names of the peers whose release has no ledger.
+// olderNames returns the names of the peers whose release is not supported.
 func olderNames(peers []Peer) (names []string) {
 	for _, p := range peers {
 		if p.IsOlder {
@@ -130,7 +128,7 @@ func olderNames(peers []Peer) (names []string) {
 	return names
 }
 
-// noteOlder records the live peers whose release has no ledger, because their requests stay missing after they have gone.
+// noteOlder records the live peers whose release is not supported, because the gap stays after they have gone.
 func (b *Books) noteOlder(peers []Peer) {
 	for _, p := range peers {
 		if p.IsOlder && p.IsAlive {
@@ -139,7 +137,7 @@ func (b *Books) noteOlder(peers []Peer) {
 	}
 }
 
-// uncounted returns the nodes of 0.8.0 or older that may have affected a month. The caller holds mu.
+// uncounted returns the nodes of unsupported releases that may have affected a month. The caller holds mu.
 func (b *Books) uncounted(month billing.Month) (names []string) {
 	for _, p := range b.ledger.Expected(b.now()) {
 		if p.IsUncounted() && p.MayAffect(month) {

@@ -41,7 +41,6 @@ func (n *Report) fields() protofields.Message {
 		27: &n.Routes.File,
 		28: &n.Authority,
 		29: &n.Routes.SetAside,
-		30: &n.Reports,
 		31: &n.Capability,
 		32: &n.PublicAddresses,
 		33: &n.DNSZone,

@@ -25,7 +25,6 @@ type Report struct {
 	Listen      Listen
 	Listeners   string // names of the listeners for clients, separated by commas
 	Authority   string // URL of the ACME directory from which it orders certificates for the mesh; empty = it orders none
-	Reports     int    // always ReportsLevel
 	Capability  int    // the only test of the node's age; see CurrentCapability. Build is for display only.
 	Load        Load
 	Routes      Routes
@@ -34,21 +33,20 @@ type Report struct {
 	DNSZone         string // the zone in the node's settings, or empty
 }
 
-// ReportsLevel is the value of Report.Reports. Nodes of 0.9.0 expect it, and this release does not read it.
-const ReportsLevel = 3
-
 // Values of Report.Capability. A release that can do something on which other nodes rely takes the next number.
 const (
-	Capability090  = 6
 	Capability0100 = 7
 	Capability0110 = 8
 
 	CurrentCapability = Capability0110
-	OldestCapability  = Capability090 // that of OldestRelease
+	OldestCapability  = Capability0100 // that of OldestRelease
 )
 
 // OldestRelease is the oldest release whose nodes are supported in a mesh with this release.
-const OldestRelease = "0.9.0"
+const OldestRelease = "0.10.0"
+
+// CurrentRelease is the first release with CurrentCapability.
+const CurrentRelease = "0.11.0"
 
 // IsUnsupported reports whether the node runs a release before OldestRelease. It returns false for an empty report.
 func (n *Report) IsUnsupported() bool { return n.ID != "" && n.Capability < OldestCapability }

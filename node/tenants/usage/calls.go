@@ -24,9 +24,6 @@ type Admin struct {
 	Damage     Damage
 	Node       string
 	CallLive   calls.Caller
-
-	// CheckUpgraded returns an *api.Problem while a member of the mesh would ignore a feature.
-	CheckUpgraded func(feature string) error
 }
 
 // Calls returns the rows of this part in the table of admin calls.

@@ -27,7 +27,7 @@ func (a Admin) extraCall() admincalls.Call {
 		Body:   api.TenantExtra{}, Result: api.TenantQuota{},
 		Statuses: admincalls.Statuses{
 			404: "There is no such tenant, or it has no such limit that counts by tenant alone.",
-			409: "The mesh has no room for more extra amounts, or a node is too old for the change.",
+			409: "The mesh has no room for more extra amounts.",
 			422: "The amount is missing or out of range, or the limit is not a monthly quota of the whole mesh.",
 			507: admincalls.DiskFull,
 		},
@@ -48,9 +48,6 @@ func (a Admin) setTenantExtra(name string, ask api.TenantExtra, by string) (api.
 	}
 	key, terms, err := usage.MonthlyKey(ask.Limit)
 	if err != nil {
-		return api.TenantQuota{}, err
-	}
-	if err := a.CheckUpgraded("an extra amount"); err != nil {
 		return api.TenantQuota{}, err
 	}
 	switch err := a.Books.SetExtra(key, terms, *ask.Amount); {

@@ -25,7 +25,7 @@ type Damage interface {
 // lossCalls returns the admin call that accepts a loss.
 func (a Admin) lossCalls() []admincalls.Call {
 	return admincalls.Group("Backups", []admincalls.Call{{
-		Pattern: "POST /v1/accept-loss", ID: "acceptLoss", Since: "0.10.0",
+		Pattern: "POST /v1/accept-loss", ID: "acceptLoss",
 		Roles: admincalls.Write,
 		Needs: datastate.Damaged,
 		About: "Accept the loss of this node's damaged and missing files, or of a month's counts without a name. " +

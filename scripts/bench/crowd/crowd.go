@@ -68,7 +68,6 @@ func newCrowd(o options) (*crowd, error) {
 			Build:      "v1.0.0",
 			StartedAt:  1,
 			Phase:      roster.Serving,
-			Reports:    roster.ReportsLevel,
 			Capability: roster.CurrentCapability,
 			Listen: roster.Listen{
 				HTTP:   at + ":8080",
