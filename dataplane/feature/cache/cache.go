@@ -30,7 +30,9 @@ import (
 const budgetShare = 4
 
 // New returns the feature. size is the largest amount of memory for responses, in bytes.
-func New(host *feature.Host, size int64) feature.Feature {
+func New(host *feature.Host, size int64) feature.Feature { return newCache(host, size).feature() }
+
+func newCache(host *feature.Host, size int64) *cache {
 	c := &cache{host: host, size: size, store: newStore(func(n int64) { host.Proxy.CountMemory(n) })}
 	c.purges = newPurges(host.Now, func(all []*purge) {
 		c.store.purge(newSelection(all, c.routes.Load().rules))
@@ -38,6 +40,10 @@ func New(host *feature.Host, size int64) feature.Feature {
 	c.invalidations = newInvalidations(host, c.store)
 	c.metrics = newMetrics(c.store)
 	c.routes.Store(&routeSet{})
+	return c
+}
+
+func (c *cache) feature() feature.Feature {
 	return feature.Feature{
 		Name:    "cache",
 		Build:   c.build,

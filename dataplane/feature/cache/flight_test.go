@@ -14,14 +14,17 @@ import (
 	"github.com/meshgw/meshgw/test/poll"
 )
 
-// crowd sends n requests, and returns when all of them have searched the cache. The result waits for their answers.
+// held counts the requests that have reached the service or wait for a fetch. It only grows while the service blocks.
+func (g *gateway) held() int64 { return g.fetches.Load() + g.waiting() }
+
+// crowd sends n requests, and returns when all of them are held. The result waits for their answers.
 func (g *gateway) crowd(n int, lines func(i int) []string) func() []answer {
-	before, answers := g.lookups.Load(), make([]answer, n)
+	before, answers := g.held(), make([]answer, n)
 	var all sync.WaitGroup
 	for i := range n {
 		all.Go(func() { answers[i] = g.send("GET", "/a", lines(i)...) })
 	}
-	poll.Until(g.t, "all requests have arrived", func() bool { return g.lookups.Load() >= before+int64(n) })
+	poll.Until(g.t, "all requests are held", func() bool { return g.held() >= before+int64(n) })
 	return func() []answer {
 		all.Wait()
 		return answers
@@ -71,14 +74,14 @@ func (g *gateway) leaver() (leave func()) {
 	h2.Protocols.SetUnencryptedHTTP2(true)
 	ctx, cancel := context.WithCancel(context.Background())
 	var client sync.WaitGroup
-	before := g.lookups.Load()
+	before := g.held()
 	client.Go(func() {
 		if resp, err := h2.RoundTrip(g.request(ctx, "GET", "/a")); err == nil {
 			_, _ = io.Copy(io.Discard, resp.Body)
 			resp.Body.Close()
 		}
 	})
-	poll.Until(g.t, "the request has arrived", func() bool { return g.lookups.Load() > before && g.fetches.Load() > 0 })
+	poll.Until(g.t, "the request is held", func() bool { return g.held() > before })
 	return func() {
 		defer h2.CloseIdleConnections()
 		cancel()
@@ -171,7 +174,6 @@ func TestAFetchThatBeganBeforeAPurgeIsNeitherStoredNorShared(t *testing.T) {
 		with(oneMinute, "Cache-Tag: product-42")(w, r)
 	})
 	before := g.crowd(1, noHeaders)
-	poll.Until(t, "the first request is at the service", func() bool { return g.fetches.Load() == 1 })
 	g.purge(api.PurgeRequest{Tags: []string{"product-42"}})
 	after := g.crowd(5, noHeaders)
 	close(release)

@@ -32,7 +32,7 @@ type gateway struct {
 	feature feature.Feature
 	fetches atomic.Int64
 	skipped atomic.Int64 // nanoseconds
-	lookups atomic.Int64 // readings of the cache's clock
+	waiting func() int64 // counts the requests that wait for another request's fetch
 }
 
 // start starts a gateway. keys are the JSON keys of the route "shop", apart from its name.
@@ -52,13 +52,13 @@ func startSized(t *testing.T, size int64, keys string, service http.HandlerFunc)
 			w.Header().Set("Fetch", fmt.Sprint(g.fetches.Add(1)))
 			service(w, r)
 		}),
-		Now: func() time.Time {
-			g.lookups.Add(1)
-			return began.Add(time.Duration(g.skipped.Load()))
-		},
+		Now: func() time.Time { return began.Add(time.Duration(g.skipped.Load())) },
 	}
 	newLogin := func(*feature.Host) feature.Feature { return feature.Feature{Name: "login", BuildAuth: buildLogin} }
-	newCache := func(host *feature.Host) feature.Feature { return cache.New(host, size) }
+	newCache := func(host *feature.Host) (f feature.Feature) {
+		f, g.waiting = cache.NewWithWaiting(host, size)
+		return f
+	}
 	g.Gateway = proxytest.Start(t, cfg, errorpages.New, newLogin, newCache, gather.New)
 	g.feature = g.Feature("cache")
 	g.route(keys)
