@@ -2,61 +2,60 @@ package routefile
 
 import (
 	"bytes"
-	"encoding/json"
-	"slices"
+	"encoding/json/jsontext"
 	"strings"
-	"unicode/utf8"
 )
+
+// lenient lets the decoder pass duplicate keys and half surrogate pairs, which jsonReader reports with their positions.
+var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
 // isJSON reports whether data is a valid JSON object. Other text that begins with a brace
 // is parsed as YAML, which also allows trailing commas and comments.
 func isJSON(data []byte) bool {
-	return bytes.HasPrefix(bytes.TrimLeft(data, " \t\n"), []byte("{")) && json.Valid(data)
+	return bytes.HasPrefix(bytes.TrimLeft(data, " \t\n"), []byte("{")) && jsontext.Value(data).IsValid(lenient...)
 }
 
-// json parses a file that is known to be valid JSON.
+// json parses a file for which isJSON is true.
 func (g *treeBuilder) json() *node {
-	r := jsonReader{treeBuilder: g, text: g.file.text, line: 1}
+	tokens := jsontext.NewDecoder(strings.NewReader(g.file.text), lenient...)
+	r := jsonReader{treeBuilder: g, tokens: tokens, at: position{line: 1, column: 1}}
 	return r.value(0)
 }
 
-// jsonReader parses valid JSON in one pass. It counts columns while it reads, because
-// generated JSON is often a single long line.
+// A jsonReader builds the tree of a JSON file. The file is valid, so the decoder returns no errors.
 type jsonReader struct {
 	*treeBuilder
-	text              string // the content of the file
-	at                int
-	line              int
-	lineBegin         int     // offset of the current line
-	continuationBytes int     // continuation bytes of UTF-8 characters since lineBegin; they do not count as columns
-	values            []*node // stack of the values of open lists and mappings
-	keys              []*node // stack of the keys of open mappings
+	tokens *jsontext.Decoder
+	at     position // of the latest token
 }
 
-// next skips white space. It returns the next character and its column.
-func (r *jsonReader) next() (c byte, column int) {
-	for {
-		switch c = r.text[r.at]; c {
-		case '\n':
-			r.line++
-			r.lineBegin = r.at + 1
-			r.continuationBytes = 0
-		case ' ', '\t', '\r':
-		default:
-			return c, r.at - r.lineBegin - r.continuationBytes + 1
-		}
-		r.at++
+// next reads a token. It returns a scalar node at the token's position, and the token's text in the file.
+func (r *jsonReader) next() (n *node, raw string) {
+	text := r.file.text
+	begin := len(text) - len(strings.TrimLeft(text[r.tokens.InputOffset():], " \t\r\n,:"))
+	_, _ = r.tokens.ReadToken()
+	for r.at.offset < begin {
+		r.at = r.file.after(r.at)
 	}
+	return r.nodeAt(r.at.line, r.at.column, scalar), text[begin:r.tokens.InputOffset()]
+}
+
+// more reports whether the open list or mapping has another element. Otherwise it reads the closing bracket.
+func (r *jsonReader) more() bool {
+	if kind := r.tokens.PeekKind(); kind == ']' || kind == '}' {
+		_, _ = r.tokens.ReadToken()
+		return false
+	}
+	return r.excess == nil
 }
 
 func (r *jsonReader) value(depth int) *node {
-	c, column := r.next()
-	line := r.line
+	n, raw := r.next()
+	line, column := r.at.line, r.at.column
 	if !r.grow(line, column, size{values: 1}) {
 		return r.overflow
 	}
-	n := r.nodeAt(line, column, scalar)
-	switch c {
+	switch raw[0] {
 	case '{':
 		n.shape = mapping
 		n.children = new(children)
@@ -64,23 +63,15 @@ func (r *jsonReader) value(depth int) *node {
 	case '[':
 		n.shape = list
 		n.children = new(children)
-		begin := len(r.values)
-		for r.at++; r.more(']'); {
-			r.values = append(r.values, r.value(depth+1))
+		for r.more() {
+			n.items = append(n.items, r.value(depth+1))
 		}
-		n.items = slices.Clone(r.values[begin:])
-		r.values = r.values[:begin]
 	case '"':
-		r.string(n)
+		r.string(n, raw)
 	case 'n':
 		n.shape = null
-		r.at += len("null")
 	default:
-		begin := r.at
-		for strings.IndexByte(",]} \t\r\n", r.text[r.at]) < 0 {
-			r.at++
-		}
-		n.text = r.text[begin:r.at]
+		n.text = raw
 	}
 	if depth == maxDepth+1 {
 		r.reportNode(n, "nested deeper than %d", maxDepth)
@@ -91,88 +82,42 @@ func (r *jsonReader) value(depth int) *node {
 	return n
 }
 
-// more moves to the next element of a list or mapping. It returns false at the end.
-func (r *jsonReader) more(end byte) bool {
-	if r.excess != nil {
-		return false
-	}
-	c, _ := r.next()
-	if c == end || c == ',' {
-		r.at++
-	}
-	return c != end
-}
-
 // object parses the keys and values of a mapping.
 func (r *jsonReader) object(n *node, depth int) {
-	keys := len(r.keys)
-	values := len(r.values)
 	limit := keyLimit(r.lastKey)
-	for r.at++; r.more('}'); {
-		_, column := r.next()
-		k := r.nodeAt(r.line, column, scalar)
-		r.string(k)
-		r.next()
-		r.at++ // the colon
+	for r.more() {
+		k, raw := r.next()
+		r.string(k, raw)
 		r.lastKey = k.text
 		value := r.value(depth + 1)
-		switch count := len(r.keys) - keys; {
-		case count == limit:
+		switch earlier := n.key(k.text); {
+		case len(n.keys) == limit:
 			r.reportNode(k, "more than %d keys", limit)
 		case len(k.text) > maxKey:
 			r.reportNode(k, "expected a key of at most %d bytes, got %d", maxKey, len(k.text))
+		case earlier != nil:
+			r.reportNode(k, "duplicate key %q: already set in line %d", k.text, earlier.line)
 		default:
-			n.keys = r.keys[keys:] // values in between may have moved the stack
-			if i := n.position(k.text); i >= 0 {
-				r.reportNode(k, "duplicate key %q: already set in line %d", k.text, r.keys[keys+i].line)
-				continue
-			}
-			r.keys = append(r.keys, k)
-			r.values = append(r.values, value)
-			n.keys = r.keys[keys:]
+			n.keys = append(n.keys, k)
+			n.items = append(n.items, value)
 			n.indexLastKey()
 		}
 	}
-	n.keys = slices.Clone(r.keys[keys:])
-	n.items = slices.Clone(r.values[values:])
-	r.keys = r.keys[:keys]
-	r.values = r.values[:values]
 	if len(n.keys) > 0 {
 		n.line = n.keys[0].line
 		n.column = n.keys[0].column
 	}
 }
 
-// string parses a string into n.
-func (r *jsonReader) string(n *node) {
-	begin := r.at
-	escaped := false
-	for r.at++; r.text[r.at] != '"'; r.at++ {
-		switch c := r.text[r.at]; {
-		case c == '\\':
-			escaped = true
-			r.at++
-		case !utf8.RuneStart(c):
-			r.continuationBytes++
+// string sets the text of n to the content of a quoted string.
+func (r *jsonReader) string(n *node, quoted string) {
+	text := quoted[1 : len(quoted)-1]
+	if strings.Contains(text, `\`) {
+		unquoted, err := jsontext.AppendUnquote(nil, quoted)
+		if err != nil { // the file is valid UTF-8, so there is no other cause
+			r.reportNode(n, "incomplete character: \\u escape of half a surrogate pair")
 		}
-	}
-	r.at++
-	text := r.text[begin+1 : r.at-1]
-	if escaped {
-		text = r.unescaped(n, r.text[begin:r.at])
+		text = string(unquoted)
 	}
 	r.setText(n, text)
-}
-
-func (r *jsonReader) unescaped(n *node, quoted string) (text string) {
-	if err := json.Unmarshal([]byte(quoted), &text); err != nil {
-		r.reportNode(n, "%v", err)
-	}
-	replaced := string(utf8.RuneError)
-	if strings.Contains(text, replaced) &&
-		!strings.Contains(quoted, replaced) &&
-		!strings.Contains(strings.ToLower(quoted), `\ufffd`) {
-		r.reportNode(n, "incomplete character: \\u escape of half a surrogate pair")
-	}
-	return text
 }

@@ -146,3 +146,26 @@ func BenchmarkJSONInOneLine(b *testing.B) {
 		})
 	}
 }
+
+func TestEscapesInJSONAreDecodedOrReportedWithTheirPosition(t *testing.T) {
+	t.Parallel()
+	const half = `f.json:2:44: incomplete character: \u escape of half a surrogate pair`
+	for escaped, want := range map[string]string{
+		`\ud83d\ude00\n\/`: "😀\n/",
+		`\ufffd`:           "\ufffd",
+		`\ud83d`:           half,
+		`\ufffd\ude00`:     half,
+	} {
+		text := "{\"routes\": [\n" + `{"name":"é","respond":{"status":200,"body":"` + escaped + `"}}]}`
+		f, err := routefile.Decode(nil, routefile.Source{Name: "f.json", Data: []byte(text)})
+		var got string
+		if err != nil {
+			got, _, _ = strings.Cut(err.Error(), "\n")
+		} else {
+			got = f.Spec.Routes[0].Respond.Body
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", escaped, got, want)
+		}
+	}
+}
