@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/golang-lru/simplelru"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/meshgw/meshgw/dataplane/feature/cache/httpcache"
 	"github.com/meshgw/meshgw/internal/state/owned"
@@ -44,7 +44,7 @@ type purges struct {
 	applied map[string]appliedPurge
 	// deleted has the IDs of the latest purges that were applied and then left the state. Their summary is too large
 	// for a packet, so it usually arrives after their deletion.
-	deleted *simplelru.LRU
+	deleted *simplelru.LRU[string, struct{}]
 }
 
 type appliedPurge struct {
@@ -62,7 +62,7 @@ func newPurges(now func() time.Time, apply func([]*purge)) *purges {
 		applied: map[string]appliedPurge{},
 	}
 	// NewLRU fails only for a size below 1.
-	p.deleted, _ = simplelru.NewLRU(maxPurges, nil)
+	p.deleted, _ = simplelru.NewLRU[string, struct{}](maxPurges, nil)
 	p.saved = saved.NewMap(saved.MapConfig{
 		File:    "cache-purges.snapshot",
 		Values:  p.values,
@@ -105,7 +105,7 @@ func (ps *purges) merge(data []byte) error {
 			arrived = append(arrived, p)
 		case !exists && known:
 			delete(ps.applied, id)
-			ps.deleted.Add(id, nil)
+			ps.deleted.Add(id, struct{}{})
 		}
 	}
 	learned := slices.DeleteFunc(arrived, ps.isRedundant)

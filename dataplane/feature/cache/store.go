@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/golang-lru/simplelru"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/meshgw/meshgw/dataplane/feature/cache/httpcache"
 )
@@ -47,7 +47,7 @@ type store struct {
 	countMemory func(n int64) // must not block
 
 	mu        sync.Mutex
-	resources *simplelru.LRU           // *resource by key
+	resources *simplelru.LRU[key, *resource]
 	byAddress map[address]map[key]bool // the keys of each address, for invalidations and scans
 	revisions map[revision]bool        // the revisions in use
 	flights   map[flightKey]*flight
@@ -65,7 +65,7 @@ type usage struct{ entries, bytes, capacity, evicted, purged int64 }
 
 func newStore(countMemory func(int64)) *store {
 	// NewLRU fails only for a size below 1. The store bounds bytes, not entries.
-	resources, _ := simplelru.NewLRU(math.MaxInt, nil)
+	resources, _ := simplelru.NewLRU[key, *resource](math.MaxInt, nil)
 	return &store{
 		countMemory: countMemory,
 		resources:   resources,
@@ -99,19 +99,17 @@ func (s *store) configure(capacity int64, inUse map[revision]bool) {
 // find returns the resource of a key, or nil. since is the argument of put for a fetch that begins later.
 func (s *store) find(k key) (r *resource, since uint64) {
 	s.mu.Lock()
-	found, exists := s.resources.Get(k)
+	r, exists := s.resources.Get(k)
 	since = s.removalCount
 	if exists {
 		since = min(since, s.unfinished) // a purge that is in progress may not have reached the resource
 	}
 	s.mu.Unlock()
-	r, _ = found.(*resource)
 	return r, since
 }
 
 func (s *store) peek(k key) *resource {
-	found, _ := s.resources.Peek(k)
-	r, _ := found.(*resource)
+	r, _ := s.resources.Peek(k)
 	return r
 }
 
@@ -206,8 +204,7 @@ func (s *store) account(bytes int64, entries int) {
 
 func (s *store) evict() {
 	for s.current.bytes > s.current.capacity {
-		_, found, _ := s.resources.GetOldest()
-		oldest, ok := found.(*resource)
+		_, oldest, ok := s.resources.GetOldest()
 		if !ok {
 			return
 		}

@@ -3,8 +3,7 @@ package datadir
 import (
 	"fmt"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 const identityFile = "identity.json"
@@ -51,7 +50,7 @@ func (d *Dir) BeginAs(node string) (Identity, error) {
 		id = Identity{}
 	}
 	if id.ID == "" {
-		id = Identity{ID: uuid.NewString()}
+		id = Identity{ID: uuid.New().String()}
 	}
 	id.Incarnation = max(id.Incarnation+1, clock)
 	id.Node = node
@@ -59,7 +58,7 @@ func (d *Dir) BeginAs(node string) (Identity, error) {
 		d.log.Error().
 			Err(err).
 			Msg("the data directory cannot be written: this node starts with what is there, and saves no changes")
-		return Identity{ID: uuid.NewString(), Incarnation: 1, Node: node}, nil
+		return Identity{ID: uuid.New().String(), Incarnation: 1, Node: node}, nil
 	}
 	return id, nil
 }
