@@ -76,20 +76,8 @@ func (r rejection) encode() (b []byte) {
 }
 
 func decodeRejection(data []byte) (r rejection, ok bool) {
-	for f, err := range protofields.All(data) {
-		if err != nil {
-			return r, false
-		}
-		switch f.Num {
-		case fieldKeyID:
-			r.keyID = f.Bytes
-		case fieldClaim:
-			r.claim = f.Bytes
-		case fieldRetiredAt:
-			r.retiredAt = f.Number
-		case fieldProof:
-			r.proof = f.Bytes
-		}
-	}
-	return r, len(r.keyID) == keyIDSize
+	err := protofields.Message{
+		fieldKeyID: &r.keyID, fieldClaim: (*[]byte)(&r.claim), fieldRetiredAt: &r.retiredAt, fieldProof: &r.proof,
+	}.Read(data, 0)
+	return r, err == nil && len(r.keyID) == keyIDSize
 }

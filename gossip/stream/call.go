@@ -61,19 +61,11 @@ func (s *Stream) Call(service string, request []byte) ([]byte, error) {
 	}
 	var answer, failure, claim []byte
 	isCompressed := false
-	for f, err := range protofields.All(reply) {
-		switch {
-		case err != nil:
-			return nil, fmt.Errorf("read answer of %s: %w", service, err)
-		case f.Num == fieldPayload:
-			answer = f.Bytes
-		case f.Num == fieldError:
-			failure = f.Bytes
-		case f.Num == fieldMesh:
-			claim = f.Bytes
-		case f.Num == fieldGzip:
-			isCompressed = true
-		}
+	fields := protofields.Message{
+		fieldPayload: &answer, fieldError: &failure, fieldMesh: &claim, fieldGzip: &isCompressed,
+	}
+	if err := fields.Read(reply, 0); err != nil {
+		return nil, fmt.Errorf("read answer of %s: %w", service, err)
 	}
 	if failure != nil {
 		return nil, fmt.Errorf("%s failed: %s", service, failure)
@@ -167,22 +159,10 @@ func payloadHead(b, payload []byte) []byte {
 // payload is not copied.
 func (srv *Server) answer(s *Stream, msg []byte) (head, payload []byte) {
 	var service, request, claim, answer []byte
-	var err error
 	acceptsGzip := false
-	for f, ferr := range protofields.All(msg) {
-		switch {
-		case ferr != nil:
-			err = ferr
-		case f.Num == fieldService:
-			service = f.Bytes
-		case f.Num == fieldPayload:
-			request = f.Bytes
-		case f.Num == fieldMesh:
-			claim = f.Bytes
-		case f.Num == fieldGzip:
-			acceptsGzip = true
-		}
-	}
+	err := protofields.Message{
+		fieldService: &service, fieldPayload: &request, fieldMesh: &claim, fieldGzip: &acceptsGzip,
+	}.Read(msg, 0)
 	if err == nil && srv.Guard != nil {
 		err = srv.Guard.Admit(string(service), claim)
 	}

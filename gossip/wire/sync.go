@@ -32,21 +32,11 @@ func (s Sync) Encode() []byte {
 // DecodeSync decodes what Encode returned. The result shares memory with b.
 func DecodeSync(b []byte) (s Sync, err error) {
 	s.Digest = []byte{} // a missing digest means an empty one; nil would ask for everything
-	for f, err := range protofields.All(b) {
-		if err != nil {
-			return Sync{}, err
-		}
-		if f.Bytes == nil {
-			continue // wrong type: not a bytes field
-		}
-		switch f.Num {
-		case fieldSyncState:
-			s.State = string(f.Bytes)
-		case fieldSyncDigest:
-			s.Digest = f.Bytes
-		case fieldSyncDelta:
-			s.Delta = f.Bytes
-		}
+	var state []byte
+	fields := protofields.Message{fieldSyncState: &state, fieldSyncDigest: &s.Digest, fieldSyncDelta: &s.Delta}
+	if err := fields.Read(b, 0); err != nil {
+		return Sync{}, err
 	}
+	s.State = string(state)
 	return s, nil
 }

@@ -3,7 +3,7 @@ package grpc
 import (
 	"encoding/binary"
 
-	"google.golang.org/protobuf/encoding/protowire"
+	"github.com/meshgw/meshgw/internal/state/protofields"
 )
 
 // HealthMethod is the path of the method that a health check calls.
@@ -15,10 +15,7 @@ const serving = 1
 // HealthRequest returns a HealthCheckRequest with its prefix. An empty service means the whole
 // server.
 func HealthRequest(service string) []byte {
-	var message []byte
-	if service != "" {
-		message = protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), service)
-	}
+	message := protofields.Message{1: new([]byte(service))}.Append(nil, 0)
 	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)
 }
 
@@ -27,21 +24,7 @@ func IsServing(body []byte) bool {
 	if len(body) < prefixLength {
 		return false
 	}
-	for message := body[prefixLength:]; len(message) > 0; {
-		number, kind, n := protowire.ConsumeTag(message)
-		if n < 0 {
-			return false
-		}
-		message = message[n:]
-		if number == 1 && kind == protowire.VarintType {
-			status, n := protowire.ConsumeVarint(message)
-			return n > 0 && status == serving
-		}
-		n = protowire.ConsumeFieldValue(number, kind, message)
-		if n < 0 {
-			return false
-		}
-		message = message[n:]
-	}
-	return false
+	var status uint64
+	err := protofields.Message{1: &status}.Read(body[prefixLength:], 0)
+	return err == nil && status == serving
 }
