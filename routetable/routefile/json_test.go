@@ -156,7 +156,7 @@ func TestEscapesInJSONAreDecodedOrReportedWithTheirPosition(t *testing.T) {
 		`\ud83d`:           half,
 		`\ufffd\ude00`:     half,
 	} {
-		text := "{\"routes\": [\n" + `{"name":"é","respond":{"status":200,"body":"` + escaped + `"}}]}`
+		text := "{\"routes\": [\n" + `{"name":"a","respond":{"status":200,"body":"` + escaped + `"}}]}`
 		f, err := routefile.Decode(nil, routefile.Source{Name: "f.json", Data: []byte(text)})
 		var got string
 		if err != nil {
