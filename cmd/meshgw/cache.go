@@ -9,6 +9,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 func cacheCommand() *cobra.Command {
@@ -60,7 +61,7 @@ and names the late nodes if that takes longer than --timeout. The purge stays in
 			if ask.Wait == "" {
 				printf(w, "purged the cache of %s; other nodes apply the purge as soon as it reaches them\n", p.Route)
 			} else {
-				printf(w, "purged the cache of %s on %s\n", p.Route, count(p.Confirmed, "node"))
+				printf(w, "purged the cache of %s on %s\n", p.Route, prose.Count(p.Confirmed, "node"))
 			}
 			return nil
 		})
@@ -80,7 +81,7 @@ func cacheLine() featureLine { return featureLine{name: "cache", print: printCac
 func printCache(w io.Writer, s api.Status) {
 	const mib = 1 << 20
 	if c, used := s.Cache(); used {
-		entries := count(int(c.Entries), "response")
+		entries := prose.Count(int(c.Entries), "response")
 		printf(w, "cache\thits %d, revalidated %d, misses %d; %s in %.1f of %.1f MiB\n",
 			c.Hits, c.Revalidated, c.Misses, entries, float64(c.Bytes)/mib, float64(c.Capacity)/mib)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/meshgw/internal/certfiles"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 const importBatch = 200 // certificates of one call, about 1 MB
@@ -68,7 +69,7 @@ if it had to leave out a valid certificate because nothing uses its name.`,
 		if unused := countResults(results, api.ImportUnused); unused > 0 {
 			return fmt.Errorf(
 				"%s not imported: add the names to a route or give a route tls_ask, and run the command again",
-				count(unused, "name"),
+				prose.Count(unused, "name"),
 			)
 		}
 		return err
@@ -119,7 +120,7 @@ func printImport(w io.Writer, results []api.ImportedCertificate) {
 	imported := countResults(results, api.ImportDone)
 	kept := countResults(results, api.ImportKept)
 	printf(w, "%s: %d imported, %d already up to date, %d skipped\n",
-		count(len(results), "name"), imported, kept, len(results)-imported-kept)
+		prose.Count(len(results), "name"), imported, kept, len(results)-imported-kept)
 }
 
 func countResults(results []api.ImportedCertificate, result string) (n int) {

@@ -12,6 +12,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 func certReplaceCommand() *cobra.Command {
@@ -61,7 +62,7 @@ func followReplacement(
 	client *api.Client,
 	now api.Replacement,
 ) (api.Replacement, error) {
-	printf(w, "%s to replace\n", count(len(now.Certificates), "certificate"))
+	printf(w, "%s to replace\n", prose.Count(len(now.Certificates), "certificate"))
 	printed := map[string]bool{}
 	for {
 		left := 0
@@ -85,7 +86,7 @@ func followReplacement(
 			}
 			return now, fmt.Errorf(
 				"%s of %d not replaced and revoked yet; the mesh continues in the background; run this command again to see the progress",
-				count(left, "certificate"),
+				prose.Count(left, "certificate"),
 				len(now.Certificates),
 			)
 		}
@@ -111,7 +112,7 @@ func finishReplacement(w io.Writer, r api.Replacement) error {
 	}
 	if left > 0 {
 		return fmt.Errorf("%s not revoked: anyone who has the key can use it until it expires",
-			count(left, "old certificate"))
+			prose.Count(left, "old certificate"))
 	}
 	return nil
 }

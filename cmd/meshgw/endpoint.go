@@ -19,6 +19,7 @@ import (
 	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/text/printable"
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
 )
@@ -344,7 +345,7 @@ func waitDrained(
 				w,
 				"%s gets no new clients (%s checked). Its sticky sessions go on.\nBefore you stop it, run: meshgw endpoint drain %s\n",
 				endpoint,
-				count(len(use.Nodes), "node"),
+				prose.Count(len(use.Nodes), "node"),
 				printable.ShellWord(endpoint),
 			)
 			return nil
@@ -355,7 +356,7 @@ func waitDrained(
 			if use.IsTCP() {
 				why = "no node has a connection to it"
 			}
-			printf(w, "%s can be stopped: %s (%s checked)\n", endpoint, why, count(len(use.Nodes), "node"))
+			printf(w, "%s can be stopped: %s (%s checked)\n", endpoint, why, prose.Count(len(use.Nodes), "node"))
 			return nil
 		}
 		if !loop.Pause(ctx, idleStep) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 func endpointSetCommand() *cobra.Command {
@@ -43,7 +44,7 @@ has no endpoints.`,
 		}
 		printWarnings(cmd.ErrOrStderr(), set.Warning)
 		printf(cmd.OutOrStdout(), "%s has %s in region %s\n",
-			set.Name, count(len(set.Addresses), "endpoint"), orDash(set.Region))
+			set.Name, prose.Count(len(set.Addresses), "endpoint"), orDash(set.Region))
 		return nil
 	})
 }

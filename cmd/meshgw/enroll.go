@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/internal/text/printable"
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/enroll/setup"
@@ -219,7 +220,7 @@ machine joins. The mesh must have been set up with 'meshgw init'.`,
 				return err
 			}
 			return show(cmd.OutOrStdout(), output.value, canceled, func(w io.Writer, c api.CanceledInvitations) error {
-				printf(w, "canceled %s of %s\n", count(c.Count, "token"), c.Node)
+				printf(w, "canceled %s of %s\n", prose.Count(c.Count, "token"), c.Node)
 				return nil
 			})
 		}
@@ -239,7 +240,7 @@ machine joins. The mesh must have been set up with 'meshgw init'.`,
 			// The explanation goes to standard error, so that scripts get only the command.
 			expires := i.Expires.UTC().Format(time.DateTime + " MST")
 			printf(cmd.ErrOrStderr(), "Run this command as root on %s before %s. It connects to %s at %s.\n",
-				count(i.Count, "new machine"), expires, i.Node, strings.Join(i.Addresses, " or "))
+				prose.Count(i.Count, "new machine"), expires, i.Node, strings.Join(i.Addresses, " or "))
 			printf(w, "meshgw join %s\n", i.Token)
 			return nil
 		})
@@ -281,10 +282,7 @@ func revokeNode(cmd *cobra.Command, client *api.Client, request api.RevokeReques
 	}
 	if len(r.LeftOut) > 0 {
 		const most = 20 // an autoscaling group leaves thousands of names
-		names := strings.Join(r.LeftOut[:min(len(r.LeftOut), most)], ", ")
-		if len(r.LeftOut) > most {
-			names += fmt.Sprintf(" and %d more", len(r.LeftOut)-most)
-		}
+		names := prose.List(r.LeftOut, most)
 		printf(
 			w,
 			"These nodes have joined but are not members now. They miss the new keys, and can only come back with 'meshgw join --force': %s\n",

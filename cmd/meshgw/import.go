@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/meshgw/meshgw/cmd/meshgw/internal/envoylimits"
 	"github.com/meshgw/meshgw/cmd/meshgw/internal/kong"
 	"github.com/meshgw/meshgw/internal/text/printable"
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/routefile"
@@ -83,7 +83,7 @@ with 503 until you add the rule. A consumer whose own limit cannot be converted 
 			return fmt.Errorf("write the tenants: %w", err)
 		}
 		defer printf(cmd.ErrOrStderr(), "wrote %s: apply the routes, and then run 'meshgw tenant import %s'\n",
-			count(len(stored), "tenant"), *tenants)
+			prose.Count(len(stored), "tenant"), *tenants)
 		return printImported(cmd, spec, notes, output.value)
 	}
 	return cmd
@@ -216,10 +216,7 @@ func groupNotes(notes []kong.Note, all bool) (grouped []kong.Note) {
 			continue
 		}
 		delete(about, n.Text)
-		n.Object = strings.Join(objects[:min(len(objects), named)], ", ")
-		if len(objects) > named {
-			n.Object += fmt.Sprintf(" and %d more", len(objects)-named)
-		}
+		n.Object = prose.List(objects, named)
 		grouped = append(grouped, n)
 	}
 	return grouped

@@ -13,6 +13,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 func limitsCommand() *cobra.Command {
@@ -157,10 +158,10 @@ func printLimits(w io.Writer, limits []api.LimitUse) error {
 			printf(t, "\n")
 		}
 		printf(t, "%s\t%s, scope %s, %s, %s allowed, %s\n", l.Name, limitText(l.Limit), l.Scope,
-			count(l.Tracked, "active key"), count(int(l.Allowed), "request"), refusedText(l.Limit))
+			prose.Count(l.Tracked, "active key"), prose.Count(int(l.Allowed), "request"), refusedText(l.Limit))
 		for _, c := range l.Rejected {
 			printf(t, "  rejected\t%s: %s in the last minute, %.1f/s\n",
-				c.Subject(), count(c.Requests, "request"), c.RPS)
+				c.Subject(), prose.Count(c.Requests, "request"), c.RPS)
 		}
 		if l.Cost != "" || (l.IsMonthly() && l.Concurrency == 0) {
 			printCostKeys(t, l)

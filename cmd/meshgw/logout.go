@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 func logoutCommand() *cobra.Command {
@@ -49,7 +50,7 @@ confirmed the logout within a few seconds. The logout stays in effect on the oth
 		}
 		err = show(cmd.OutOrStdout(), output.value, result, func(w io.Writer, _ api.Logout) error {
 			printf(w, "all logins of %s have ended on %s\n",
-				cmp.Or(result.User, "all users"), count(result.Confirmed, "node"))
+				cmp.Or(result.User, "all users"), prose.Count(result.Confirmed, "node"))
 			return nil
 		})
 		if err == nil && len(result.Unconfirmed) > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/internal/files"
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 )
 
@@ -56,7 +57,7 @@ not confirmed the change within a few seconds. The change stays in effect on the
 		if err != nil {
 			return asUsageError(err)
 		}
-		text := fmt.Sprintf("%s is in maintenance mode on %s", c.Host, count(c.Confirmed, "node"))
+		text := fmt.Sprintf("%s is in maintenance mode on %s", c.Host, prose.Count(c.Confirmed, "node"))
 		if len(c.Allow) > 0 {
 			text += ", except for clients in " + strings.Join(c.Allow, ", ")
 		}
@@ -98,7 +99,7 @@ maintenance mode, or if a node has not confirmed the change within a few seconds
 		if err != nil {
 			return asUsageError(err)
 		}
-		summary := fmt.Sprintf("the maintenance of %s has ended on %s", c.Host, count(c.Confirmed, "node"))
+		summary := fmt.Sprintf("the maintenance of %s has ended on %s", c.Host, prose.Count(c.Confirmed, "node"))
 		return reportMaintenance(cmd, output.value, c, summary)
 	})
 }

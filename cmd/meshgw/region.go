@@ -10,6 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 func regionCommand() *cobra.Command {
@@ -92,7 +93,7 @@ func reportRegionDrain(cmd *cobra.Command, format string, c api.RegionDrainChang
 		printf(cmd.ErrOrStderr(), "warning: the drain of %s still applies\n", scope.Text())
 	}
 	err := show(cmd.OutOrStdout(), format, c, func(w io.Writer, _ api.RegionDrainChange) error {
-		printf(w, "%s %s on %s\n", verb, c.Text(), count(c.Confirmed, "node"))
+		printf(w, "%s %s on %s\n", verb, c.Text(), prose.Count(c.Confirmed, "node"))
 		return nil
 	})
 	if err == nil && len(c.Unconfirmed) > 0 {

@@ -17,6 +17,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/internal/text/printable"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 func requestsCommand() *cobra.Command {
@@ -154,6 +155,6 @@ func printHorizons(w io.Writer, nodes []api.RequestHorizon) {
 		)
 	}
 	if more := len(nodes) - most; more > 0 {
-		printf(w, "-o json also has the records' age for %s\n", count(more, "more node"))
+		printf(w, "-o json also has the records' age for %s\n", prose.Count(more, "more node"))
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -168,7 +169,7 @@ func printTrial(w io.Writer, t *api.Trial) {
 		for _, x := range t.End.Examples {
 			what := "a slow request"
 			if x.Error != "" {
-				what = x.Error + ", " + count(int(x.Count), "request")
+				what = x.Error + ", " + prose.Count(int(x.Count), "request")
 			}
 			printf(w, "route %s: %s; run: meshgw trace %s\n", orDash(x.Route), what, x.RequestID)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 func statusCommand() *cobra.Command {
@@ -129,7 +130,7 @@ func printStatus(w io.Writer, s api.Status, m api.Mesh) error {
 	printUpstreamTrouble(t, s.Upstreams)
 	printf(t, "listen\t%s\n", listenersText(s.Listen))
 	printf(t, "routes\tversion %d %s, %s overwritten, %s not served\n", s.Routes.Version, short(s.Routes.Digest),
-		count(s.Routes.Conflicts, "edit"), count(len(s.Routes.Pending), "object"))
+		prose.Count(s.Routes.Conflicts, "edit"), prose.Count(len(s.Routes.Pending), "object"))
 	printf(t, "load\tCPU %.0f %%, %d requests in flight, %.0f requests/s\n",
 		100*s.Load.CPU, s.Load.Inflight, s.Load.RPS)
 	if s.Routes.Trial != nil {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // printCertificates prints a summary of the certificates that the nodes get by ACME, and what is
@@ -44,7 +45,7 @@ func printOnDemandCertificates(w io.Writer, c *api.OnDemandCertificates, isUnsha
 
 // printListedCertificates prints the certificates of the names that routes and --tls list.
 func printListedCertificates(w io.Writer, c *api.Certificates, others bool) {
-	printf(w, "certificates\t%d of %s by ACME", c.Valid, count(c.Valid+c.Missing, "name"))
+	printf(w, "certificates\t%d of %s by ACME", c.Valid, prose.Count(c.Valid+c.Missing, "name"))
 	if c.Valid > 0 {
 		printf(w, ", valid until %s or longer", c.Until.Local().Format(time.DateTime))
 	}
@@ -60,6 +61,6 @@ func printListedCertificates(w io.Writer, c *api.Certificates, others bool) {
 		}
 	}
 	if more := c.Missing + c.Failing - len(c.Lacking); more > 0 {
-		printf(w, "\t%s more without a new certificate\n", count(more, "name"))
+		printf(w, "\t%s more without a new certificate\n", prose.Count(more, "name"))
 	}
 }

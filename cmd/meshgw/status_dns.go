@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // printDNS prints the addresses from which the answers for the zone's own name are drawn.
@@ -20,7 +21,7 @@ func printDNS(w io.Writer, zone *api.DNS) {
 		if a.Name != zone.Zone {
 			continue
 		}
-		source := fmt.Sprintf("%s in %s", count(a.Nodes, "serving node"), a.Region)
+		source := fmt.Sprintf("%s in %s", prose.Count(a.Nodes, "serving node"), a.Region)
 		if a.Fallback {
 			source = "all known nodes, because none is serving"
 		}

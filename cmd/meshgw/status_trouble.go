@@ -2,12 +2,12 @@ package main
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/node/status"
 )
 
@@ -117,9 +117,5 @@ func printTrouble(w io.Writer, noun, condition string, names []string) {
 	if len(names) == 0 {
 		return
 	}
-	list := strings.Join(names[:min(len(names), most)], ", ")
-	if more := len(names) - most; more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
-	printf(w, "TROUBLE\t%s%s: %s\n", count(len(names), noun), condition, list)
+	printf(w, "TROUBLE\t%s%s: %s\n", prose.Count(len(names), noun), condition, prose.List(names, most))
 }

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // addTenantImport adds the result of one batch to sum.
@@ -46,8 +46,8 @@ func printTenantImport(w io.Writer, r api.TenantImport, isDryRun bool) {
 		verb = "would import"
 	}
 	printf(w, "%s %s (%d new), %s and %s\n",
-		verb, count(r.Created+r.Existing, "tenant"), r.Created,
-		count(r.Keys, "new key"), count(r.Revoked, "new revocation"))
+		verb, prose.Count(r.Created+r.Existing, "tenant"), r.Created,
+		prose.Count(r.Keys, "new key"), prose.Count(r.Revoked, "new revocation"))
 }
 
 // effectWording describes one kind of api.TenantImportEffect.
@@ -100,7 +100,7 @@ func printImportEffects(w io.Writer, effects []api.TenantImportEffect, isDryRun 
 		if isDryRun {
 			heading = "would " + wording.planned
 		}
-		heading += " " + count(effect.Count, wording.noun)
+		heading += " " + prose.Count(effect.Count, wording.noun)
 		if wording.reason != "" {
 			heading = fmt.Sprintf("warning: %s, because %s", heading, wording.reason)
 		}
@@ -120,9 +120,5 @@ func listImportExamples(effect api.TenantImportEffect) string {
 		}
 		examples = append(examples, text)
 	}
-	list := strings.Join(examples, ", ")
-	if more := effect.Count - len(effect.First); more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
-	return list
+	return prose.ListOf(examples, effect.Count)
 }

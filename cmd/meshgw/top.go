@@ -14,6 +14,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 func topCommand() *cobra.Command {
@@ -76,9 +77,9 @@ func showTraffic(ctx context.Context, w io.Writer, client *api.Client, format, o
 
 func printTraffic(w io.Writer, traffic api.Traffic, order string, rows int) error {
 	if traffic.Seconds > 0 {
-		printf(w, "%s, last %.0f s\n\n", count(len(traffic.Nodes), "node"), traffic.Seconds)
+		printf(w, "%s, last %.0f s\n\n", prose.Count(len(traffic.Nodes), "node"), traffic.Seconds)
 	} else {
-		printf(w, "%s, no requests in the last seconds\n\n", count(len(traffic.Nodes), "node"))
+		printf(w, "%s, no requests in the last seconds\n\n", prose.Count(len(traffic.Nodes), "node"))
 	}
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', tabwriter.AlignRight)
 	line := func(name string, r api.TrafficRates) {
@@ -104,7 +105,7 @@ func printTraffic(w io.Writer, traffic api.Traffic, order string, rows int) erro
 		return err
 	}
 	if more := len(routes) - max(rows, 0); more > 0 {
-		printf(w, "and %s\n", count(more, "more route"))
+		printf(w, "and %s\n", prose.Count(more, "more route"))
 	}
 	printUnanswered(w, traffic.Unanswered)
 	return nil

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // endpointView says which endpoints to print.
@@ -44,7 +45,7 @@ func printEndpointTraffic(w io.Writer, traffic api.EndpointTraffic) error {
 // print prints what all nodes have sent to each endpoint, and the endpoint's share of its upstream's requests.
 func (v endpointView) print(w io.Writer, traffic api.EndpointTraffic) error {
 	if len(traffic.Endpoints) == 0 {
-		printf(w, "no requests from %s to these endpoints yet\n", count(traffic.Nodes, "node"))
+		printf(w, "no requests from %s to these endpoints yet\n", prose.Count(traffic.Nodes, "node"))
 		printUnanswered(w, traffic.Unanswered)
 		return nil
 	}
@@ -52,7 +53,8 @@ func (v endpointView) print(w io.Writer, traffic api.EndpointTraffic) error {
 	for _, e := range traffic.Endpoints {
 		upstreamRPS[e.Upstream] += e.RPS
 	}
-	printf(w, "requests from %s, with the rates of the last %.0f s\n", count(traffic.Nodes, "node"), traffic.Seconds)
+	printf(w, "requests from %s, with the rates of the last %.0f s\n",
+		prose.Count(traffic.Nodes, "node"), traffic.Seconds)
 	t := newTable(w)
 	printf(t, "ENDPOINT\tUPSTREAM\tREGION\tREQUESTS/S\tSHARE\tERRORS/S\tMEAN LATENCY\tREQUESTS\tERRORS\n")
 	slices.SortStableFunc(traffic.Endpoints, func(a, b api.EndpointRates) int {
@@ -74,7 +76,7 @@ func (v endpointView) print(w io.Writer, traffic api.EndpointTraffic) error {
 		return err
 	}
 	if more := len(traffic.Endpoints) - v.rows; more > 0 {
-		printf(w, "and %s\n", count(more, "more endpoint"))
+		printf(w, "and %s\n", prose.Count(more, "more endpoint"))
 	}
 	if traffic.Incomplete {
 		printf(w, "the nodes have reported only their busiest endpoints, so these figures can be too low\n")

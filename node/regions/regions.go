@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -99,10 +99,7 @@ func (k Known) Warnings(spec *routetable.Spec) (warnings routetable.Problems) {
 func (k Known) Explain(region, effect string) string {
 	const most = 10
 	names := slices.Sorted(maps.Keys(k))
-	list := strings.Join(names[:min(len(names), most)], ", ")
-	if more := len(names) - most; more > 0 {
-		list += fmt.Sprintf(" and %d more", more)
-	}
+	list := prose.List(names, most)
 	return fmt.Sprintf(
 		"no node is in region %q, so %s. The nodes have --region %s%s",
 		region,

@@ -1,13 +1,13 @@
 package secrets
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
 
 	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/internal/pemfile"
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/routetable/boundsecret"
 
 	"github.com/meshgw/meshgw/internal/files"
@@ -177,8 +177,5 @@ func usersOf(uses []use) string {
 		objects[u.object] = true
 	}
 	first := uses[0].object.Kind + " " + uses[0].object.Name
-	if len(objects) == 1 {
-		return first
-	}
-	return fmt.Sprintf("%s and %d more", first, len(objects)-1)
+	return prose.ListOf([]string{first}, len(objects))
 }

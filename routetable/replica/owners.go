@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -79,10 +80,7 @@ func (s *state) adoptions(e Edit, writes []write) routetable.Problems {
 	if len(adopted) == 0 {
 		return nil
 	}
-	what := adopted[0].Kind + " " + adopted[0].Name
-	if len(adopted) > 1 {
-		what += fmt.Sprintf(" and %d more", len(adopted)-1)
-	}
+	what := prose.ListOf([]string{adopted[0].Kind + " " + adopted[0].Name}, len(adopted))
 	return routetable.Problems{{
 		Severity: routetable.Warning,
 		Object:   adopted[0].String(),

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -18,10 +19,7 @@ type Leak struct {
 
 // String describes the leak and what to do about it.
 func (l Leak) String() string {
-	tenants := fmt.Sprintf("%d tenants", l.Tenants)
-	if l.Tenants == 1 {
-		tenants = "1 tenant"
-	}
+	tenants := prose.Count(l.Tenants, "tenant")
 	if l.Name == routetable.WarnIgnoresCells {
 		return fmt.Sprintf("route %s ignores the cell of %s. Give the route cell_upstreams, "+
 			"or add %s to its ignore_warnings if its upstream may serve every cell", l.Route, tenants, l.Name)

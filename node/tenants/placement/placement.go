@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -85,10 +86,7 @@ func gapsOf(table *routetable.Table, rule *routetable.CompiledRoute, candidates 
 		}
 	}
 	for _, why := range slices.Sorted(maps.Keys(byReason)) {
-		tenants := fmt.Sprintf("%d tenants", byReason[why])
-		if byReason[why] == 1 {
-			tenants = "1 tenant"
-		}
+		tenants := prose.Count(byReason[why], "tenant")
 		gaps = append(gaps, fmt.Sprintf("route %s responds with 503 to %s, because %s", rule.Name, tenants, why))
 	}
 	return gaps

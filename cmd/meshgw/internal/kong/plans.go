@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/meshgw/meshgw/cmd/internal/objectname"
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/routetable/check"
 )
 
@@ -178,9 +178,5 @@ func (c *consumer) groupNames() []string {
 
 // describe names the members of a plan in a note.
 func (p *plan) describe() string {
-	text := "plan " + p.name + " (consumer " + p.members[0].title()
-	if others := len(p.members) - 1; others > 0 {
-		text += " and " + strconv.Itoa(others) + " more"
-	}
-	return text + ")"
+	return "plan " + p.name + " (consumer " + prose.ListOf([]string{p.members[0].title()}, len(p.members)) + ")"
 }
