@@ -106,7 +106,8 @@ linters:
             - {pkg: github.com/valyala/fasthttp, desc: a pure package does no I/O}
             - {pkg: github.com/hashicorp, desc: a pure package does no I/O}
             - {pkg: github.com/meshgw/meshgw/internal/loop, desc: a pure package starts no goroutine}
-            - {pkg: github.com/meshgw/meshgw/internal/sched, desc: a pure package starts no goroutine}
+            - {pkg: github.com/meshgw/meshgw/internal/sched$, desc: a pure package starts no goroutine}
+            - {pkg: github.com/meshgw/meshgw/internal/sched/pause, desc: a pure package starts no goroutine}
             - {pkg: github.com/meshgw/meshgw/internal/telemetry/logs, desc: a pure package returns results instead of logging or counting}
             - {pkg: github.com/meshgw/meshgw/internal/telemetry/tracing, desc: a pure package returns results instead of logging or counting}
             - {pkg: github.com/rs/zerolog, desc: a pure package returns results instead of logging or counting}

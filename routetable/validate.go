@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/meshgw/meshgw/internal/sched/yield"
 	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/internal/text/printable"
 	"github.com/meshgw/meshgw/internal/text/textfile"
@@ -134,6 +135,7 @@ func newValidator() *validator {
 func validateAll[T any, P object[T]](v *validator, list string, objects []T, check func(P)) {
 	first := make(map[string]int, len(objects))
 	for i := range objects {
+		yield.ToRequests()
 		o := P(&objects[i])
 		id := o.ID()
 		v.at(list, i, o)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/meshgw/meshgw/internal/sched"
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/internal/telemetry/logs"
 	"github.com/meshgw/meshgw/internal/version"
@@ -116,6 +117,7 @@ func runLogged(ctx context.Context, cfg settings.Config, settings *settings.Sour
 	signal.Ignore(syscall.SIGPIPE)
 	defer signal.Reset(syscall.SIGPIPE)
 	machine.BoundMemory()
+	defer sched.EnableYielding()()
 	lines := new(telemetry.Lines)
 	log, err := openLog(&cfg, stderr, lines)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/meshgw/meshgw/internal/sched/yield"
 	"github.com/meshgw/meshgw/internal/state/crdt"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -124,6 +125,7 @@ func (s *state) writes(e Edit, named namedObjects) ([]write, error) {
 	writes := make([]write, 0, len(named.written))
 	all := e.Spec.Objects()
 	for o := range all.All {
+		yield.ToRequests()
 		data, err := routetable.StoredJSON(o)
 		id := o.ID()
 		if err != nil {
@@ -212,6 +214,7 @@ func (s *state) commit(node string, c *changeset) *state {
 	slices.SortFunc(c.writes, func(a, b write) int { return a.Compare(b.ID) })
 	var objects objectReader
 	for _, w := range c.writes {
+		yield.ToRequests()
 		w.stamp = c.stamp
 		s.setWriteTime(w.entry, c)
 		w.decode(&objects)

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/meshgw/meshgw/internal/sched/yield"
 	"github.com/meshgw/meshgw/internal/state/protofields"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -36,6 +37,7 @@ type reader struct {
 func (s *state) reader() reader { return reader{s, new(objectReader)} }
 
 func (r reader) entry(data []byte) (*entry, error) {
+	yield.ToRequests()
 	e := new(entry)
 	var object []byte
 	for f, err := range protofields.All(data) {

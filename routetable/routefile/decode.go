@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/meshgw/meshgw/internal/sched/yield"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -59,6 +60,7 @@ func decodeList[T any](d *decoder, name string, objects map[string][]*node, into
 		if len(d.problems) > maxProblems {
 			return // no more errors are shown, and the result is not used
 		}
+		yield.ToRequests()
 		d.value(n, &path{&path{key: name}, "", i}, reflect.ValueOf(into).Elem().Index(i))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/meshgw/meshgw/internal/sched/yield"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -251,6 +252,7 @@ func (f *File) collect(root *node) routetable.Problems {
 func (f *File) complete(d *decoder, kind string, objects []*node, defaults *node) (all []*node) {
 	typ := reflect.TypeOf(routetable.NewObject(kind))
 	for _, object := range objects[:min(len(objects), maxObjects+1)] { // tooMany reports the last one
+		yield.ToRequests()
 		own := d.longShape(object, typ)
 		merged := withDefaults(own, defaults)
 		f.size.add(merged)

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/meshgw/meshgw/internal/sched/yield"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -157,7 +158,7 @@ func parse(from Source, env func(string) (string, bool), built *size) (*node, ro
 		return nil, routetable.Problems{file.problem(1, 1, "", "%v", err)}
 	}
 	g.maxBuilt = built.values + allowed
-	docs, err := documents(bytes.NewReader(textfile.JSONAsYAML(data)))
+	docs, err := documents(steppedReader{bytes.NewReader(textfile.JSONAsYAML(data))})
 	if at := textfile.SyntaxError(data, err); at != nil {
 		return nil, routetable.Problems{file.problem(at.Line, at.Column, "", "%s", at.Cause)}
 	} else if err != nil {
@@ -220,6 +221,16 @@ func documents(r io.Reader) (docs []*yaml.Node, err error) {
 	return docs, err
 }
 
+// A steppedReader divides the work of a parser into steps, by yielding before each small piece of its input.
+type steppedReader struct{ io.Reader }
+
+// Read implements io.Reader.
+func (r steppedReader) Read(p []byte) (int, error) {
+	const step = 2 << 10 // bytes; about 0.2 ms of parsing
+	yield.ToRequests()
+	return r.Reader.Read(p[:min(len(p), step)])
+}
+
 func (g *treeBuilder) report(at *yaml.Node, format string, args ...any) {
 	if len(g.problems) <= maxProblems {
 		g.problems = append(g.problems, g.file.problem(at.Line, at.Column, "", format, args...))
@@ -236,6 +247,7 @@ func (g *treeBuilder) node(at *yaml.Node, s shape) *node { return g.nodeAt(at.Li
 
 func (g *treeBuilder) nodeAt(line, column int, s shape) *node {
 	if len(g.pool) == 0 {
+		yield.ToRequests()
 		g.pool = make([]node, 256)
 	}
 	n := &g.pool[0]
