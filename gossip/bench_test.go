@@ -70,7 +70,10 @@ func benchMesh(b *testing.B, count int) {
 		if i == count-1 {
 			cfg.Network = victim
 		}
-		if meshes[i], err = gossip.New(cfg, map[string]gossip.State{"words": states[i]}, zerolog.Nop()); err != nil {
+		if meshes[i], err = gossip.New(cfg, zerolog.Nop()); err != nil {
+			b.Fatal(err)
+		}
+		if err := meshes[i].Register(gossip.Handlers{States: map[string]gossip.State{"words": states[i]}}); err != nil {
 			b.Fatal(err)
 		}
 		if err := meshes[i].Listen(); err != nil {

@@ -16,16 +16,16 @@ import (
 // asked starts a mesh of two, of which each says its name to "name", repeats to
 // "echo", refuses "no" and is slow at "slow".
 func asked(l *lab) *labNode {
-	for i, name := range []string{"n1", "n2"} {
-		l.start(name, []string{"10.0.0.1", "10.0.0.2"}[i], func(c *gossip.Config) {
-			c.Services = map[string]gossip.Service{
-				"name": func([]byte) ([]byte, error) { return []byte(name), nil },
-				"echo": func(request []byte) ([]byte, error) { return request, nil },
-				"no":   func([]byte) ([]byte, error) { return nil, errors.New("not today") },
-				"slow": func([]byte) ([]byte, error) { time.Sleep(3 * time.Second); return nil, nil },
-			}
-		})
+	l.handlers = func(name string) gossip.Handlers {
+		return gossip.Handlers{Services: map[string]gossip.Service{
+			"name": func([]byte) ([]byte, error) { return []byte(name), nil },
+			"echo": func(request []byte) ([]byte, error) { return request, nil },
+			"no":   func([]byte) ([]byte, error) { return nil, errors.New("not today") },
+			"slow": func([]byte) ([]byte, error) { time.Sleep(3 * time.Second); return nil, nil },
+		}}
 	}
+	l.start("n1", "10.0.0.1", nil)
+	l.start("n2", "10.0.0.2", nil)
 	l.within(10*time.Second, "both see both", func() bool { return l.allSee(2) })
 	return l.nodes[0]
 }
@@ -83,11 +83,22 @@ func TestACallEndsWithItsContext(t *testing.T) {
 	})
 }
 
-func TestServiceNamesOfGossipAreReserved(t *testing.T) {
-	_, err := gossip.New(gossip.Config{
-		Services: map[string]gossip.Service{"sync": func([]byte) ([]byte, error) { return nil, nil }},
-	}, nil, zerolog.Nop())
-	if err == nil {
-		t.Error("it did")
+func TestANameCannotBeRegisteredTwice(t *testing.T) {
+	m, err := gossip.New(gossip.Config{}, zerolog.Nop())
+	if err != nil {
+		t.Fatal(err)
+	}
+	serve := func([]byte) ([]byte, error) { return nil, nil }
+	if m.Register(gossip.Handlers{Services: map[string]gossip.Service{"sync": serve}}) == nil {
+		t.Error("a service of gossip itself was replaced")
+	}
+	for kind, h := range map[string]gossip.Handlers{
+		"state":    {States: map[string]gossip.State{"a": newTextState()}},
+		"service":  {Services: map[string]gossip.Service{"a": serve}},
+		"datagram": {Datagrams: map[string]func([]byte){"a": func([]byte) {}}},
+	} {
+		if first, second := m.Register(h), m.Register(h); first != nil || second == nil {
+			t.Errorf("registering a %s twice returned %v and %v", kind, first, second)
+		}
 	}
 }

@@ -22,7 +22,7 @@ func (c *calls) sendDatagram(member, service string, data []byte) {
 
 // handleDatagram passes a datagram to its service.
 func (c *calls) handleDatagram(msg wire.Message) {
-	handle, ok := c.cfg.Datagrams[msg.Service]
+	handle, ok := c.datagrams[msg.Service]
 	if !ok {
 		c.stats.reject("frame", "unknown_service")
 		return

@@ -20,11 +20,11 @@ import (
 func TestDatagramsReachTheServiceOfOneMember(t *testing.T) {
 	bubble(t, func(l *lab) {
 		got := make(chan string, 10)
+		l.handlers = func(name string) gossip.Handlers {
+			return gossip.Handlers{Datagrams: map[string]func([]byte){"echo": func(data []byte) { got <- name + ":" + string(data) }}}
+		}
 		for i := range 3 {
-			name := fmt.Sprintf("n%d", i+1)
-			l.start(name, fmt.Sprintf("10.0.0.%d", i+1), func(c *gossip.Config) {
-				c.Datagrams = map[string]func([]byte){"echo": func(data []byte) { got <- name + ":" + string(data) }}
-			})
+			l.start(fmt.Sprintf("n%d", i+1), fmt.Sprintf("10.0.0.%d", i+1), nil)
 		}
 		l.within(10*time.Second, "all see all", func() bool { return l.allSee(3) })
 		n1, n2 := l.nodes[0], l.nodes[1]
@@ -56,7 +56,9 @@ func newCountingPair(l *lab) *countingPair {
 	configure := func(c *gossip.Config) {
 		c.KeyringFile = filepath.Join(l.t.TempDir(), "keyring")
 		writeKeys(l.t, c.KeyringFile, "a")
-		c.Datagrams = map[string]func([]byte){"count": func([]byte) { p.received.Add(1) }}
+	}
+	l.handlers = func(string) gossip.Handlers {
+		return gossip.Handlers{Datagrams: map[string]func([]byte){"count": func([]byte) { p.received.Add(1) }}}
 	}
 	p.sender = l.start("n1", "10.0.0.1", configure)
 	p.receiver = l.start("n2", "10.0.0.2", configure)

@@ -15,7 +15,10 @@ import (
 
 func aloneMesh(t *testing.T) *Mesh {
 	t.Helper()
-	m, err := New(Config{Name: "a", Bind: "127.0.0.1:0", Datagrams: map[string]func([]byte){"d": func([]byte) { t.Error("a datagram was delivered") }}}, nil, zerolog.Nop())
+	m, err := New(Config{Name: "a", Bind: "127.0.0.1:0"}, zerolog.Nop())
+	if err == nil {
+		err = m.Register(Handlers{Datagrams: map[string]func([]byte){"d": func([]byte) { t.Error("a datagram was delivered") }}})
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

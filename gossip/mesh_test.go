@@ -39,6 +39,8 @@ type lab struct {
 	keys  string
 	nodes []*labNode
 	wg    sync.WaitGroup
+
+	handlers func(node string) gossip.Handlers // if not nil, returns the services and datagrams of a starting node
 }
 
 type labNode struct {
@@ -77,7 +79,15 @@ func (l *lab) start(name, ip string, change func(*gossip.Config)) *labNode {
 		change(&n.cfg)
 	}
 	var err error
-	if n.Mesh, err = gossip.New(n.cfg, map[string]gossip.State{"words": n.state}, zerolog.New(zerolog.NewTestWriter(l.t)).Level(zerolog.InfoLevel)); err != nil {
+	if n.Mesh, err = gossip.New(n.cfg, zerolog.New(zerolog.NewTestWriter(l.t)).Level(zerolog.InfoLevel)); err != nil {
+		l.t.Fatal(err)
+	}
+	var handlers gossip.Handlers
+	if l.handlers != nil {
+		handlers = l.handlers(name)
+	}
+	handlers.States = map[string]gossip.State{"words": n.state}
+	if err := n.Register(handlers); err != nil {
 		l.t.Fatal(err)
 	}
 	if err := n.Listen(); err != nil {

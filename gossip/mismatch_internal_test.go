@@ -17,7 +17,8 @@ func TestALargeStateIsRepairedOnlyIfAMismatchLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		local, list := localForTest(t, "a", "10.0.0.1:7946", Config{Network: pipes{}})
 		state := costlyMapState{newMapState()}
-		rep := newReplicator(local, list, nil, map[string]State{"s": state})
+		rep := newReplicator(local, list, nil)
+		rep.replicas["s"] = newReplica("s", state, list)
 		r := rep.replicas["s"]
 		repairs := func(hashes ...wire.StateHash) bool {
 			time.Sleep(2 * time.Second)

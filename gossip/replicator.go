@@ -37,9 +37,8 @@ func newReplicator(
 	local *localNode,
 	members *membership,
 	dial func(ctx context.Context, addr, name string) (*stream.Stream, error),
-	states map[string]State,
 ) *replicator {
-	r := &replicator{
+	return &replicator{
 		localNode:      local,
 		members:        members,
 		send:           members.sendPacket,
@@ -49,10 +48,6 @@ func newReplicator(
 		stopped:        make(chan struct{}),
 		rejectLogLimit: rate.NewLimiter(2, 2),
 	}
-	for name, state := range states {
-		r.replicas[name] = newReplica(name, state, members)
-	}
-	return r
 }
 
 // A replica is this node's replica of one State. It has two queues: messages to merge wait

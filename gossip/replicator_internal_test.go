@@ -64,7 +64,8 @@ func pairOfReplicators(t *testing.T, lost *atomic.Bool) (states [2]mapState, rep
 		local, list := localForTest(t, name, addrs[i], Config{Network: network}, members...)
 		c := newCalls(local, list)
 		states[i] = newMapState()
-		reps[i] = newReplicator(local, list, c.dial, map[string]State{"s": states[i]})
+		reps[i] = newReplicator(local, list, c.dial)
+		reps[i].replicas["s"] = newReplica("s", states[i], list)
 		c.services["sync"], c.services["deliver"] = reps[i].serveSync, reps[i].serveDeliver
 		network[addrs[i]] = c.server.Serve
 		reps[i].send = func(_ memberlist.Address, msg []byte) {

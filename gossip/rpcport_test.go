@@ -18,7 +18,7 @@ import (
 // startRPC starts a node whose RPC has a key, and returns the address of the RPC.
 func startRPC(t *testing.T) string {
 	t.Helper()
-	m, err := gossip.New(gossip.Config{Name: "a", Bind: "127.0.0.1:0", RPC: "127.0.0.1:0", RPCAuth: "key", Profile: gossip.Local}, nil, zerolog.Nop())
+	m, err := gossip.New(gossip.Config{Name: "a", Bind: "127.0.0.1:0", RPC: "127.0.0.1:0", RPCAuth: "key", Profile: gossip.Local}, zerolog.Nop())
 	if err == nil {
 		err = m.Listen()
 	}

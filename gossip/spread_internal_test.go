@@ -46,7 +46,7 @@ func newWideMesh(t *testing.T, size int) *wideMesh {
 	local, members := localForTest(t, "all share this list", "10.0.0.1:7946", Config{}, all...)
 	members.randomIndex = m.random.IntN
 	for i := range size {
-		rep, state := newReplicator(local, members, nil, nil), newMapState()
+		rep, state := newReplicator(local, members, nil), newMapState()
 		rep.replicas["s"] = newReplica("s", state, members)
 		rep.replicas["s"].inbox = nil // it is not used, and large
 		rep.send = func(peer memberlist.Address, msg []byte) { m.send(i, peer, msg) }

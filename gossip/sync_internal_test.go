@@ -30,7 +30,8 @@ func TestCallsOfPeersDoNotPileUpOnASlowNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		local, list := localForTest(t, "a", "10.0.0.1:7946", Config{Network: pipes{}})
 		state := slowState{newMapState(), new(atomic.Int64)}
-		rep := newReplicator(local, list, nil, map[string]State{"s": state})
+		rep := newReplicator(local, list, nil)
+		rep.replicas["s"] = newReplica("s", state, list)
 		request := wire.Sync{State: "s"}.Encode()
 		var calls sync.WaitGroup
 		defer calls.Wait()
@@ -94,7 +95,8 @@ func TestASlowNodeFetchesALargeStateOnceFromSlowPeers(t *testing.T) {
 			addr := fmt.Sprintf("10.0.0.%d:7946", i+1)
 			local, list := localForTest(t, members[i].Name, addr, Config{Network: network}, members...)
 			c := newCalls(local, list)
-			rep := newReplicator(local, list, c.dial, map[string]State{"s": state})
+			rep := newReplicator(local, list, c.dial)
+			rep.replicas["s"] = newReplica("s", state, list)
 			c.services[syncService] = rep.serveSync
 			network[addr] = c.server.Serve
 			return rep

@@ -137,7 +137,7 @@ func TestAStreamNeedsTheCertificateOfTheCalledNode(t *testing.T) {
 // forgotten, reads nothing: it may say who it is, which is how a node begins to join.
 func TestACallerNeedsTheCertificateOfAMember(t *testing.T) {
 	ca := newAuthority(t)
-	m, err := New(Config{Name: "a", Bind: "127.0.0.1:0", Profile: "local", TLS: ca.trust(t, "a", time.Hour)}, nil, zerolog.Nop())
+	m, err := New(Config{Name: "a", Bind: "127.0.0.1:0", Profile: "local", TLS: ca.trust(t, "a", time.Hour)}, zerolog.Nop())
 	if err == nil {
 		err = m.Listen()
 	}

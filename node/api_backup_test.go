@@ -18,7 +18,14 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/backup"
+	"github.com/meshgw/meshgw/node/bans"
+	"github.com/meshgw/meshgw/node/certificates"
+	"github.com/meshgw/meshgw/node/endpointsets"
+	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/limits/books"
+	"github.com/meshgw/meshgw/node/routes/meshroutes"
 	"github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/test/poll"
 )
 
@@ -72,11 +79,11 @@ func TestABackupRestoresEverySavedStateExceptTheKeysOfNodesAndTheRetiredKeys(t *
 	old := configWithACME(t)
 	foundMesh(t, &old)
 	markers := map[string][]byte{
-		routesState:       []byte("marked-route"),
-		tenantsState:      []byte("marked-tenant"),
-		endpointSetsState: []byte("marked-set"),
-		bansState:         []byte("marked-ban"),
-		"maintenance":     []byte("marked.test"),
+		meshroutes.StateName:   []byte("marked-route"),
+		tenants.StateName:      []byte("marked-tenant"),
+		endpointsets.StateName: []byte("marked-set"),
+		bans.StateName:         []byte("marked-ban"),
+		"maintenance":          []byte("marked.test"),
 	}
 	var b *backup.Backup
 	whileRunning(t, old, func(n *Node) {
@@ -86,7 +93,7 @@ func TestABackupRestoresEverySavedStateExceptTheKeysOfNodesAndTheRetiredKeys(t *
 		askNode(t, admin+"/v1/endpoint-sets", `{"name": "marked-set", "addresses": ["127.0.0.1:1"]}`)
 		askNode(t, admin+"/v1/bans", `{"cidr": "192.0.2.1", "for": "1h", "reason": "marked-ban"}`)
 		askNode(t, admin+"/v1/features/maintenance/on", `{"host": "marked.test"}`)
-		markers[limitsState] = n.limitState.MeshSecret()
+		markers[limits.StateName] = n.limitState.MeshSecret()
 		for _, row := range encryptedRows(n) {
 			if row.Backup == saved.BackedUp {
 				markers[row.Name] = addEntry(t, n, row, "marked-entry")
@@ -99,7 +106,7 @@ func TestABackupRestoresEverySavedStateExceptTheKeysOfNodesAndTheRetiredKeys(t *
 		}
 		for _, row := range n.States().Replicated() {
 			isInBackup := slices.ContainsFunc(b.States, func(s backup.State) bool { return s.Name == row.Name })
-			isSaved := row.File != nil || row.Name == routesState || row.Name == statementsState
+			isSaved := row.File != nil || row.Name == meshroutes.StateName || row.Name == books.StatementsState
 			if isInBackup != (isSaved && row.Name != "node-keys" && row.Name != "retired-keys") {
 				t.Errorf("the state %s is saved: %t, and in the backup: %t", row.Name, isSaved, isInBackup)
 			}
@@ -134,7 +141,7 @@ func TestWithoutAGossipKeyABackupLeavesOutTheEncryptedStatesAndSaysSo(t *testing
 		n.automatic.Automatic.Store().SetAccount(time.Now(), "private-account")
 		file, err := downloadBackup(t, n)
 		b = parseBackup(t, file, err)
-		if bytes.Contains(file, []byte("private-account")) || !strings.Contains(fmt.Sprint(b.Warnings), certificatesState) {
+		if bytes.Contains(file, []byte("private-account")) || !strings.Contains(fmt.Sprint(b.Warnings), certificates.StateName) {
 			t.Errorf("got the states %v and the warnings %q", b.States, b.Warnings)
 		}
 	})
@@ -175,7 +182,7 @@ func TestAStateThatNoNodeCanLoadIsNeitherSavedNorRestored(t *testing.T) {
 	t.Parallel()
 	table := saved.NewTable(false)
 	garbage := func() saved.Snapshot { return saved.Snapshot{File: "tenants.snapshot", Data: []byte("\xff\xff")} }
-	if err := table.Add(saved.Row{Name: tenantsState, Backup: saved.BackedUp, Snapshot: garbage}); err != nil {
+	if err := table.Add(saved.Row{Name: tenants.StateName, Backup: saved.BackedUp, Snapshot: garbage}); err != nil {
 		t.Fatal(err)
 	}
 	source := &backup.Source{

@@ -2,45 +2,19 @@ package node
 
 import (
 	"context"
-	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/dataplane/feature"
-	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/part"
 	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/members"
-	"github.com/meshgw/meshgw/node/secrets"
 	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/node/tenants/usage"
 	"github.com/meshgw/meshgw/node/traffic"
 	"github.com/meshgw/meshgw/routetable"
 )
-
-// AdminCalls returns the rows that the parts and features add to the table of admin calls.
-func (n *Node) AdminCalls() []admincalls.Call {
-	all := slices.Concat(
-		n.availability.Calls(func() api.Node { return n.Status().Node }),
-		n.FailedMembers().Calls(),
-		n.Keys().Calls(),
-		n.Tenants().Calls(),
-		n.usageAdmin().Calls(),
-		n.limitAdmin().Calls(),
-		n.status.Calls(),
-		n.bans.Calls(n.calls.Confirming()),
-		n.sets.Calls(),
-		secrets.Admin{Secrets: n.secrets, Routes: n.routes, Mesh: n.calls.Confirming()}.Calls(),
-		n.certificateAdmin().Calls(),
-		n.requestLister().Calls(),
-		n.endpointTraffic.Calls(),
-	)
-	for _, f := range n.features.all {
-		all = append(all, f.Calls...)
-	}
-	return all
-}
 
 // AwaitDataState implements admin.Node.
 func (n *Node) AwaitDataState(ctx context.Context, needed datastate.State) error {
@@ -57,7 +31,7 @@ func (n *Node) Keys() *members.Keys { return n.keys }
 func (n *Node) FailedMembers() members.Failed {
 	return members.Failed{
 		Members:   n.members,
-		Mesh:      n.mesh.Mesh,
+		Mesh:      n.mesh,
 		Peers:     n.peers,
 		CallLive:  n.calls.CallLive,
 		LostNodes: func() []string { return n.limitState.Books().LostNodes(n.limitMesh.Peers()) },
@@ -83,8 +57,8 @@ func (n *Node) requestLister() traffic.RequestLister {
 	}
 }
 
-// backupFeature returns the admin call that saves a backup. It uses the other parts of n only after it has been opened.
-func backupFeature(n *Node) feature.Feature {
+// backupPart returns the admin call that saves a backup.
+func (n *Node) backupPart() part.Part {
 	source := &backup.Source{
 		States: n.states,
 		Keys:   n.mesh,
@@ -95,7 +69,7 @@ func backupFeature(n *Node) feature.Feature {
 		Unreadable: func() []string { return append(n.self.Dir.UnrecoveredFiles(), n.states.Locked()...) },
 		Last:       n.lastBackup,
 	}
-	return feature.Feature{Name: "backup", Calls: source.Calls()}
+	return part.Part{Name: "backup", Calls: source.Calls()}
 }
 
 func (n *Node) limitAdmin() limits.Admin {

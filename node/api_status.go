@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/status"
 )
 
@@ -13,7 +12,7 @@ import (
 func newReporter(n *Node) *status.Reporter {
 	return &status.Reporter{
 		Self:          &n.self.Node,
-		Gossip:        n.mesh.Mesh,
+		Gossip:        n.mesh,
 		Members:       n.members,
 		Reach:         n.reach,
 		Keys:          n.keys,
@@ -47,24 +46,6 @@ func newReporter(n *Node) *status.Reporter {
 		IsDiverted:      n.features.diverts,
 		KnownRegions:    n.knownRegions,
 	}
-}
-
-// findings returns what the parts of this node have found.
-func (n *Node) findings() []api.Finding {
-	self := &n.self.Node
-	all := slices.Concat(
-		n.availability.Findings(),
-		n.startup.Problems(self, n.mesh.Mesh).Findings(self.Config.Node.Name),
-		members.InitialKeyringFindings(members.InitialKeyringProblem(self, n.mesh.Mesh)),
-		n.routes.Findings(),
-		n.secrets.Findings(),
-		n.tenants.Findings(),
-		n.tableListeners.Findings(),
-	)
-	if n.enrollment != nil {
-		all = append(all, n.enrollment.Findings()...)
-	}
-	return all
 }
 
 // partialFailures lists the failures that affect only some requests of routes that are otherwise served.

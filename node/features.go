@@ -1,13 +1,9 @@
 package node
 
 import (
-	"context"
 	"encoding/json"
-	"fmt"
 	"net/netip"
 	"slices"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane/feature"
@@ -23,8 +19,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane/feature/regiondrain"
 	"github.com/meshgw/meshgw/dataplane/feature/resourcemetadata"
 	"github.com/meshgw/meshgw/dataplane/feature/staticfiles"
-	"github.com/meshgw/meshgw/gossip"
-	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -76,39 +70,8 @@ func (fs *features) create(n *Node) {
 	fs.all = append(fs.all, listFeatures(&fs.host, n)...)
 }
 
-// join adds the features' replicated states and services to those of the node.
-func (fs *features) join(table *saved.Table, services map[string]gossip.Service) error {
-	for _, f := range fs.all {
-		if err := table.Add(f.States...); err != nil {
-			return err
-		}
-		for name, service := range f.Services {
-			if services[name] != nil {
-				return fmt.Errorf("two services are named %q", name)
-			}
-			services[name] = service
-		}
-	}
-	return nil
-}
-
 // connect gives the features the data plane.
 func (fs *features) connect(proxy feature.Proxy) { fs.host.Proxy = proxy }
-
-func (fs *features) registerMetrics(registry prometheus.Registerer) {
-	for _, f := range fs.all {
-		registry.MustRegister(f.Metrics...)
-	}
-}
-
-func (fs *features) loops() (all []func(context.Context)) {
-	for _, f := range fs.all {
-		if f.Run != nil {
-			all = append(all, f.Run)
-		}
-	}
-	return all
-}
 
 func (fs *features) prepare(table, onTrial *routetable.Table) {
 	for _, f := range fs.all {

@@ -9,13 +9,14 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/feature/login"
+	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/node/keystore"
 	"github.com/meshgw/meshgw/node/members"
 )
 
 // featureMesh implements feature.Mesh.
 type featureMesh struct {
-	mesh    *meshRef
+	mesh    *gossip.Mesh
 	members *members.List
 	calls   *members.Caller
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"maps"
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/gossip"
@@ -11,15 +10,11 @@ import (
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/node/members"
-	"github.com/meshgw/meshgw/node/members/calls"
 	"github.com/meshgw/meshgw/node/status"
 	"github.com/meshgw/meshgw/node/tenants"
 )
 
-func (n *Node) gossipConfig(
-	queries map[string]func([]byte) []byte,
-	services map[string]gossip.Service,
-) gossip.Config {
+func (n *Node) gossipConfig() gossip.Config {
 	c := n.self.Config.Gossip
 	// Without this file, the keys seem to be newer than they are.
 	encrypted, _ := datadir.ReadJSON[map[string]uint64](n.self.Dir, members.KeyUsageFile)
@@ -30,10 +25,6 @@ func (n *Node) gossipConfig(
 			Server: n.meshTLS.StreamServer,
 			Prefer: c.Streams == "prefer",
 		}
-	}
-	// The relay service makes calls on behalf of another node's callAll.
-	services[calls.RelayService] = func(q []byte) ([]byte, error) {
-		return calls.ServeRelay(q, n.self.Now, n.mesh.Call)
 	}
 	return gossip.Config{
 		Name:             n.self.Config.Node.Name,
@@ -52,9 +43,8 @@ func (n *Node) gossipConfig(
 		Sealed:           encrypted,
 		ReconnectTimeout: c.ForgetFailedAfter,
 		TLS:              secure,
-		Queries:          queries,
-		Services:         services,
-		Datagrams:        n.datagramServices(),
+		Queries:          n.queries(),
+		Record:           n.record,
 		OnChange:         n.memberChanged,
 		OnMove: func() {
 			n.report.Publish()
@@ -126,19 +116,12 @@ func (n *Node) planeConfig() dataplane.Config {
 	}
 }
 
-// datagramServices returns the receivers of all datagrams, by service.
-func (n *Node) datagramServices() map[string]func([]byte) {
-	services := n.states.Datagrams()
-	maps.Copy(services, n.limiter.Services())
-	return services
-}
-
 // newCollector returns the collector of the node's metrics. All parts must exist.
 func (n *Node) newCollector() *status.Collector {
 	return &status.Collector{
 		Self:         &n.self.Node,
 		Logs:         n.self.logs,
-		Mesh:         n.mesh.Mesh,
+		Mesh:         n.mesh,
 		Members:      n.members,
 		Routes:       n.routes,
 		Drift:        &n.drift,
@@ -162,8 +145,7 @@ func newTenants(n *Node) *tenants.Store {
 		Now:           n.self.Now,
 		Log:           n.self.Log,
 		Tables:        n.tablesInService,
-		HasCaughtUp:   func() bool { return loop.IsClosed(n.mesh.Synced(tenantsState)) },
-		Mesh:          n.calls.Confirming(),
+		HasCaughtUp:   func() bool { return loop.IsClosed(n.mesh.Synced(tenants.StateName)) },
 		CheckUpgraded: n.checkUpgraded,
 		Changed: func() {
 			n.tenantChanges.Add(1)

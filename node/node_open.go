@@ -21,6 +21,7 @@ import (
 	"github.com/meshgw/meshgw/node/health/meshhealth"
 	"github.com/meshgw/meshgw/node/keystore"
 	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/node/listeners"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/members/reach"
@@ -38,18 +39,12 @@ import (
 	"github.com/meshgw/meshgw/quota"
 )
 
-// meshRef refers to the mesh before it exists. gossip.New needs the node's states and services, and these in turn use
-// the mesh once the node runs. A constructor may keep a meshRef, but must not call it or bind its methods.
-type meshRef struct{ *gossip.Mesh }
-
-// open creates the parts, and acquires everything that may be missing or in use. queries and services are the
-// handlers for Serf queries and for calls from other nodes.
-func (n *Node) open(queries map[string]func([]byte) []byte, services map[string]gossip.Service) error {
+// open creates the parts, and acquires everything that may be missing or in use.
+func (n *Node) open() error {
 	enrollment, err := enroll.New(&n.self.Config, n.self.Now, n.self.Log)
 	if err != nil {
 		return err
 	}
-	n.features.all = append(n.features.all, enrollment.Feature())
 	if n.self.Config.MeshTLS.Auto {
 		n.enrollment = enrollment
 	}
@@ -59,25 +54,23 @@ func (n *Node) open(queries map[string]func([]byte) []byte, services map[string]
 	if err := enrollment.Prepare(n.self.Dir.Write); err != nil {
 		return err
 	}
-	n.mesh = new(meshRef)
-	n.members = members.New(members.Config{
-		Mesh:        n.mesh,
-		Self:        n.self.Identity,
-		Large:       n.self.env.LargeMesh,
-		ForgetAfter: n.self.Config.Gossip.ForgetFailedAfter,
-		IsSynced:    func() bool { return loop.IsClosed(n.mesh.Synced(nodesState)) },
-	})
-	n.reach = reach.NewMonitor(members.GossipPort{Mesh: n.mesh, List: n.members, Network: n.self.env.Gossip})
-	n.calls = members.NewCaller(&n.self.Node, n.mesh, n.members)
 	n.states = saved.NewTable(n.self.HasKeyring())
-
+	if err := n.openTable(); err != nil {
+		return err
+	}
+	if err := n.createMesh(); err != nil {
+		return err
+	}
 	if err := n.loadStates(); err != nil {
 		return err
 	}
 	if err := n.createParts(); err != nil {
 		return err
 	}
-	if err := n.createMesh(queries, services); err != nil {
+	if err := n.addParts(n.earlyParts(enrollment.Part())); err != nil {
+		return err
+	}
+	if err := n.registerStates(); err != nil {
 		return err
 	}
 	fetcher := n.newFetcher()
@@ -118,18 +111,19 @@ func (n *Node) open(queries map[string]func([]byte) []byte, services map[string]
 		Startup:      n.startup,
 		Report:       n.report,
 		Rotation:     n.rotation,
-		PushRequests: func() { n.mesh.Push(rotationState) },
+		PushRequests: func() { n.mesh.Push(availability.RotationState) },
 		Call:         n.mesh.Call,
 	})
 	n.routes.Start(tableNode{n}, tableMesh{n.members, n}, n.trialRoutes())
 	n.tableListeners.Start(n.plane, n.report.Publish)
 	n.connectEnrollment(enrollment)
-	return nil
+	n.createAPIParts()
+	return n.addParts(n.lateParts())
 }
 
-// loadStates creates the replicated states that depend on no other part, and loads those that open their own files.
-// The callbacks that it passes run only after open has returned or, for Lacks and Secret, when open applies the route file.
-func (n *Node) loadStates() (err error) {
+// openTable loads the route table, and the record of which mesh the node's data belongs to, which the mesh needs.
+// The callbacks Lacks and Secret first run when open applies the route file.
+func (n *Node) openTable() (err error) {
 	self := n.self
 	cfg := &n.self.Config
 	n.tenants = newTenants(n)
@@ -147,13 +141,50 @@ func (n *Node) loadStates() (err error) {
 	if err != nil {
 		return err
 	}
-	if err := n.openRecord(); err != nil {
+	return n.openRecord()
+}
+
+// createMesh creates the mesh and the view of its members, so that all further parts can use them. It opens no port.
+func (n *Node) createMesh() (err error) {
+	self := n.self
+	n.retiredKeys = retiredkeys.New(retiredkeys.Config{
+		Started: self.Started,
+		Now:     self.Now,
+		Record:  n.record,
+		Push:    n.states.Push,
+	})
+	if n.meshTLS, err = keystore.LoadMeshTLS(self.Config.Node.Name, self.Config.MeshTLS, self.Now); err != nil {
 		return err
 	}
+	cfg := n.gossipConfig()
+	if err := n.excludeOtherAccounts(&cfg); err != nil {
+		return err
+	}
+	if n.mesh, err = gossip.New(cfg, self.Log); err != nil {
+		return err
+	}
+	n.members = members.New(members.Config{
+		Mesh:        n.mesh,
+		Self:        n.self.Identity,
+		Large:       n.self.env.LargeMesh,
+		ForgetAfter: n.self.Config.Gossip.ForgetFailedAfter,
+		IsSynced:    func() bool { return loop.IsClosed(n.mesh.Synced(members.StateName)) },
+	})
+	n.reach = reach.NewMonitor(members.GossipPort{Mesh: n.mesh, List: n.members, Network: n.self.env.Gossip})
+	n.calls = members.NewCaller(&n.self.Node, n.mesh, n.members)
+	n.tenants.ConfirmWith(n.calls.Confirming())
+	return nil
+}
+
+// loadStates creates the replicated states that depend on no other part, and loads those that open their own files.
+// The callbacks that it passes run only after open has returned.
+func (n *Node) loadStates() (err error) {
+	self := n.self
+	cfg := &n.self.Config
 	if n.limitState, err = limits.OpenState(self.Dir, self.Now, self.Log); err != nil {
 		return err
 	}
-	bansConfig := bans.Config{Node: cfg.Node.Name, Now: self.Now, Push: n.states.Pusher(bansState)}
+	bansConfig := bans.Config{Node: cfg.Node.Name, Now: self.Now, Push: n.states.Pusher(bans.StateName)}
 	if n.bans, err = bans.Open(bansConfig, self.Dir, self.Log); err != nil {
 		return err
 	}
@@ -165,19 +196,13 @@ func (n *Node) loadStates() (err error) {
 		Now:      self.Now,
 		Push:     n.states.Push,
 	})
-	n.retiredKeys = retiredkeys.New(retiredkeys.Config{
-		Started: self.Started,
-		Now:     self.Now,
-		Record:  n.record,
-		Push:    n.states.Push,
-	})
 	n.health = health.New(self.Identity.ID, self.Identity.Incarnation, cfg.Node.Region)
 	n.rotation = availability.NewRotation()
 	n.tallies = members.NewTallies()
 	return nil
 }
 
-// createParts creates the parts that must exist before the mesh. It opens no port.
+// createParts creates the parts that must exist before the states are loaded. It opens no port.
 func (n *Node) createParts() (err error) {
 	self := n.self
 	n.ports = listeners.NewFromSettings(&self.Node, n.tickets)
@@ -186,9 +211,6 @@ func (n *Node) createParts() (err error) {
 
 	n.credentials = keystore.New(self.Dir, n.addresses.IsForbiddenAddr, self.Log)
 	n.credentials.UseSecrets(n.secrets.Find)
-	if n.meshTLS, err = keystore.LoadMeshTLS(self.Config.Node.Name, self.Config.MeshTLS, self.Now); err != nil {
-		return err
-	}
 	if n.automatic, err = certificates.NewCoordinator(&self.Node, n.members, n.ports.FilesForClients); err != nil {
 		return err
 	}
@@ -203,7 +225,7 @@ func (n *Node) createParts() (err error) {
 		n.addresses,
 		n.automatic.SharedAuthority(),
 		publicAddresses,
-		n.states.Pusher(nodesState),
+		n.states.Pusher(members.StateName),
 	)
 	if n.observability, err = status.NewObservability(&self.Node, n.mesh, n.calls, n.report); err != nil {
 		return err
@@ -230,7 +252,7 @@ func (n *Node) createParts() (err error) {
 		Mesh:        meshroutes.TrialMesh(n.mesh, n.members, n.observability.Requests, n.publishTables),
 	})
 	accounts := n.limitState.Books()
-	accounts.Headings().PushWith(n.states.Pusher(headingsState))
+	accounts.Headings().PushWith(n.states.Pusher(books.HeadingsState))
 	n.statements = usage.New(usage.Config{
 		Limiter: n.limiter,
 		Books:   accounts,
@@ -239,27 +261,6 @@ func (n *Node) createParts() (err error) {
 	})
 	n.features.create(n)
 	n.lastBackup = backup.OpenLastSave(self.Dir, self.Now, self.Log)
-	n.features.all = append(n.features.all, backupFeature(n))
-	return nil
-}
-
-// createMesh creates the mesh with the states and services of the node and its features.
-func (n *Node) createMesh(queries map[string]func([]byte) []byte, services map[string]gossip.Service) (err error) {
-	if err := n.states.Add(n.stateRows()...); err != nil {
-		return err
-	}
-	if err := n.features.join(n.states, services); err != nil {
-		return err
-	}
-	gossipConfig := n.gossipConfig(queries, services)
-	gossipConfig.Record = n.record
-	if err := n.excludeOtherAccounts(&gossipConfig); err != nil {
-		return err
-	}
-	if n.mesh.Mesh, err = gossip.New(gossipConfig, gossipStates(n.states), n.self.Log); err != nil {
-		return err
-	}
-	n.states.Connect(n.mesh.Push)
 	return nil
 }
 
@@ -272,8 +273,8 @@ func (n *Node) openPorts(fetcher *startup.Fetcher) (err error) {
 	if err := n.mesh.Listen(); err != nil {
 		return err
 	}
-	n.automatic.Open(n.mesh.Mesh, n.addresses.Announced.Load, n.dns.Publisher)
-	if err := n.states.Open(n.self.Dir, n.mesh.Mesh, fetcher.MeshFor, n.self.Log); err != nil {
+	n.automatic.Open(n.mesh, n.addresses.Announced.Load, n.dns.Publisher)
+	if err := n.states.Open(n.self.Dir, n.mesh, fetcher.MeshFor, n.self.Log); err != nil {
 		return err
 	}
 	if !n.self.IsSimulated {
@@ -302,7 +303,6 @@ func (n *Node) createDataPlane() {
 		n.plane.AddHTTP3(n.ports.HTTP3, 0)
 	}
 	n.features.connect(n.plane.Proxy())
-	n.features.registerMetrics(n.observability.Registry)
 	n.features.prepare(current, nil)
 	n.plane.Publish(current, nil)
 	n.credentials.Retain(current)
@@ -330,7 +330,7 @@ func (n *Node) close() {
 	if n.dns != nil {
 		n.dns.Close()
 	}
-	if n.mesh != nil && n.mesh.Mesh != nil {
+	if n.mesh != nil {
 		n.mesh.Close()
 	}
 	n.self.close()
@@ -359,10 +359,10 @@ func (n *Node) openDNSSockets(addr string) (net.PacketConn, net.Listener, error)
 	return gossip.Sockets{}.Listen(addr)
 }
 
-// connectEnrollment gives the enrollment the parts that it works with. It needs more of the node than other features do.
+// connectEnrollment gives the enrollment the parts that it works with.
 func (n *Node) connectEnrollment(enrollment *enroll.Node) {
 	enrollment.Connect(enroll.Parts{
-		Mesh:         n.mesh.Mesh,
+		Mesh:         n.mesh,
 		TLS:          n.meshTLS,
 		Dir:          n.self.Dir,
 		Reseal:       n.states.Reseal,

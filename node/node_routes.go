@@ -7,6 +7,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/routes/meshroutes"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -50,7 +51,7 @@ func (t tableMesh) Known() <-chan struct{} { return t.n.startup.TableKnown() }
 
 func (t tableMesh) Synced() bool { return t.n.startup.IsTableSynced() }
 
-func (t tableMesh) MemberSynced() <-chan struct{} { return t.n.mesh.Synced(routesState) }
+func (t tableMesh) MemberSynced() <-chan struct{} { return t.n.mesh.Synced(meshroutes.StateName) }
 
 func (t tableMesh) NodeListeners() (own, elsewhere []string) {
 	for _, report := range t.Roster.Nodes() {
@@ -74,7 +75,7 @@ func (t tableMesh) MissingSecrets(table *routetable.Table) routetable.Problems {
 }
 
 func (t tableMesh) Edited() {
-	t.n.states.Push(routesState)
+	t.n.states.Push(meshroutes.StateName)
 	t.n.convergence.Add(t.n.routes.Store().Table().Version(), time.Now())
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/meshgw/meshgw/internal/state/meshrecord"
 	"github.com/meshgw/meshgw/node/members"
+	"github.com/meshgw/meshgw/node/routes/meshroutes"
 	"github.com/meshgw/meshgw/node/startup"
 )
 
@@ -27,7 +28,7 @@ func (n *Node) openRecord() (err error) {
 		HasData:    n.hasTenantOrSecret,
 		HasPeer:    func() bool { return n.limitMesh.HasPeers() },
 		Secret:     func() []byte { return n.limitState.MeshSecret() },
-		Compare:    func(ctx context.Context) { startup.CompareLimitSecrets(ctx, n.mesh.Mesh) },
+		Compare:    func(ctx context.Context) { startup.CompareLimitSecrets(ctx, n.mesh) },
 	})
 	return nil
 }
@@ -38,10 +39,10 @@ func (n *Node) hasTenantOrSecret() bool {
 
 func (n *Node) newFetcher() *startup.Fetcher {
 	return startup.NewFetcher(startup.FetcherConfig{
-		Mesh:      n.mesh.Mesh,
+		Mesh:      n.mesh,
 		Record:    n.record,
 		States:    n.states,
-		Routes:    routesState,
+		Routes:    meshroutes.StateName,
 		Alone:     members.IsAlone(&n.self.Node),
 		Committed: n.establishment.Changed,
 	})

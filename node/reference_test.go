@@ -27,7 +27,9 @@ func TestTheReferenceHasEveryMetric(t *testing.T) {
 	registry.MustRegister(new(status.Collector))
 	var all features
 	all.create(&Node{self: new(localNode)})
-	all.registerMetrics(registry)
+	for _, f := range all.all {
+		registry.MustRegister(f.Metrics...)
+	}
 	dataplane.New(dataplane.Config{}, zerolog.Nop(), registry)
 	drift.NewConvergence(registry)
 	nameserver.NewMetrics(registry)

@@ -24,7 +24,13 @@ import (
 	"github.com/meshgw/meshgw/internal/state/protofields"
 	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/bans"
+	"github.com/meshgw/meshgw/node/certificates"
+	"github.com/meshgw/meshgw/node/endpointsets"
+	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/node/migrate"
+	"github.com/meshgw/meshgw/node/routes/meshroutes"
+	"github.com/meshgw/meshgw/node/secrets"
 	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/test/poll"
@@ -313,13 +319,13 @@ func (s sample) dump(t *testing.T, n *Node) string {
 	}
 
 	// A digest covers every entry of a state, also those that no call shows, such as removals and private keys.
-	dumpedAbove := []string{limitsState, ledgerState, headingsState, bansState, certificatesState}
+	dumpedAbove := []string{limits.StateName, books.LedgerState, books.HeadingsState, bans.StateName, certificates.StateName}
 	if s.name == "0.3.0" { // a node gives random IDs to the entries of that release
-		dumpedAbove = append(dumpedAbove, endpointSetsState, secretsState)
+		dumpedAbove = append(dumpedAbove, endpointsets.StateName, secrets.StateName)
 	}
 	digests := map[string]string{}
 	for _, row := range n.States().Replicated() {
-		if (row.File != nil || row.Name == routesState) && !slices.Contains(dumpedAbove, row.Name) {
+		if (row.File != nil || row.Name == meshroutes.StateName) && !slices.Contains(dumpedAbove, row.Name) {
 			digests[row.Name] = shortHash(row.State.Digest())
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/endpointsets"
 	"github.com/meshgw/meshgw/node/limits"
-	"github.com/meshgw/meshgw/node/limits/archive"
 	"github.com/meshgw/meshgw/node/limits/books"
+	"github.com/meshgw/meshgw/node/routes/meshroutes"
 	"github.com/meshgw/meshgw/node/secrets"
 	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/routetable/replica"
@@ -24,37 +24,37 @@ import (
 // emptyRows has a constructor for each state that a backup can have. It returns an empty replica for the node with a
 // name. The replica belongs to no running node, and has no disk. Saving a backup fails for a state that is missing here.
 var emptyRows = map[string]func(node string) saved.Row{
-	routesState: func(node string) saved.Row {
+	meshroutes.StateName: func(node string) saved.Row {
 		store := replica.NewStore(node)
 		return saved.Row{State: store, Snapshot: backup.SnapshotRoutes(store), Restore: store.Restore}
 	},
-	limitsState: func(string) saved.Row {
+	limits.StateName: func(string) saved.Row {
 		state := limits.NewEmptyState(time.Now)
 		return saved.Row{State: state, File: state.File()}
 	},
-	ledgerState: func(string) saved.Row {
+	books.LedgerState: func(string) saved.Row {
 		counts := books.New(time.Now)
 		return saved.Row{State: counts, File: counts.File()}
 	},
-	headingsState:   func(string) saved.Row { return headingsRow(books.New(time.Now)) },
-	statementsState: func(string) saved.Row { return statementsRow(archive.New(time.Now)) },
-	bansState: func(string) saved.Row {
+	books.HeadingsState:   func(string) saved.Row { return books.New(time.Now).HeadingsRow() },
+	books.StatementsState: func(string) saved.Row { return books.New(time.Now).StatementsRow() },
+	bans.StateName: func(string) saved.Row {
 		list := bans.NewEmpty()
 		return saved.Row{State: list, File: list.File()}
 	},
-	endpointSetsState: func(node string) saved.Row {
+	endpointsets.StateName: func(node string) saved.Row {
 		sets := endpointsets.New(node, "", time.Now, func() {})
 		return saved.Row{State: sets, File: sets.File}
 	},
-	secretsState: func(string) saved.Row {
+	secrets.StateName: func(string) saved.Row {
 		all := secrets.New(nil, time.Now, nil, func() {})
 		return saved.Row{State: all, File: all.File}
 	},
-	tenantsState: func(string) saved.Row {
+	tenants.StateName: func(string) saved.Row {
 		store := tenants.New(tenants.Config{Now: time.Now})
 		return saved.Row{State: store, File: store.File, Snapshot: store.BackupSnapshot}
 	},
-	certificatesState: func(string) saved.Row {
+	certificates.StateName: func(string) saved.Row {
 		store, file := certificates.NewEmptyStore()
 		return saved.Row{State: store, File: file}
 	},

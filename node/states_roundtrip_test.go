@@ -24,14 +24,21 @@ import (
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/node/availability"
 	"github.com/meshgw/meshgw/node/bans"
+	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/certificates/issuance"
+	"github.com/meshgw/meshgw/node/endpointsets"
 	"github.com/meshgw/meshgw/node/enroll"
 	"github.com/meshgw/meshgw/node/health"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/limits/archive"
 	"github.com/meshgw/meshgw/node/limits/books"
+	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/members/roster"
+	"github.com/meshgw/meshgw/node/routes/meshroutes"
+	"github.com/meshgw/meshgw/node/routes/trials"
+	"github.com/meshgw/meshgw/node/secrets"
 	"github.com/meshgw/meshgw/node/settings"
+	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/quota/ledger"
@@ -181,36 +188,36 @@ func generators() map[string]generator {
 		return key, owned.Value{Content: fmt.Append(nil, value)}
 	})}
 	return map[string]generator{
-		routesState:       {write: writeRoutes},
-		limitsState:       {write: writeUsage},
-		ledgerState:       {write: writeLedger},
-		headingsState:     {write: writeHeading},
-		statementsState:   {write: writeClosedMonth},
-		bansState:         {write: writeBan},
-		endpointSetsState: {write: writeOwned(endpointSetEntry)},
-		secretsState:      ofOwnedMap,
-		tenantsState:      ofOwnedMap,
-		"maintenance":     ofOwnedMap,
-		"region-drains":   ofOwnedMap,
-		"cache-purges":    ofOwnedMap,
-		certificatesState: {write: writeCertificate},
-		"on-demand":       {write: writePlain},
-		"logouts":         {write: writeDated},
-		"login-keys":      {write: writeDated},
+		meshroutes.StateName:   {write: writeRoutes},
+		limits.StateName:       {write: writeUsage},
+		books.LedgerState:      {write: writeLedger},
+		books.HeadingsState:    {write: writeHeading},
+		books.StatementsState:  {write: writeClosedMonth},
+		bans.StateName:         {write: writeBan},
+		endpointsets.StateName: {write: writeOwned(endpointSetEntry)},
+		secrets.StateName:      ofOwnedMap,
+		tenants.StateName:      ofOwnedMap,
+		"maintenance":          ofOwnedMap,
+		"region-drains":        ofOwnedMap,
+		"cache-purges":         ofOwnedMap,
+		certificates.StateName: {write: writeCertificate},
+		"on-demand":            {write: writePlain},
+		"logouts":              {write: writeDated},
+		"login-keys":           {write: writeDated},
 		ticketKeysState: {write: writeDated, empty: func(testNode) saved.Row {
 			return rotating.New(rotating.Config{Lifetime: time.Hour, Now: time.Now}).Row()
 		}},
 		"retired-keys": {write: writeRetiredKey, empty: func(testNode) saved.Row { return newRetiredKeys().Row() }},
-		rotationState: {write: writePlain, empty: func(testNode) saved.Row {
+		availability.RotationState: {write: writePlain, empty: func(testNode) saved.Row {
 			return saved.Row{State: availability.NewRotation().Requests()}
 		}},
-		nodesState: {write: writeReport, empty: func(node testNode) saved.Row {
+		members.StateName: {write: writeReport, empty: func(node testNode) saved.Row {
 			return saved.Row{State: roster.New(node.id, 1)}
 		}},
-		healthState: {write: writeHealth, empty: func(node testNode) saved.Row {
+		health.StateName: {write: writeHealth, empty: func(node testNode) saved.Row {
 			return saved.Row{State: health.New(node.id, 1, "eu")}
 		}},
-		trialsState: {write: writeTrial, empty: func(node testNode) saved.Row {
+		trials.StateName: {write: writeTrial, empty: func(node testNode) saved.Row {
 			return saved.Row{State: trial.NewSet(node.id, 1)}
 		}},
 	}
@@ -454,7 +461,7 @@ func pinsGenerator(t *testing.T, n *Node, cfg settings.Config) generator {
 			if err != nil {
 				panic(err)
 			}
-			empty := enrollment.Feature().States[0]
+			empty := enrollment.Part().States[0]
 			if err := empty.Load(founded); err != nil {
 				panic(err)
 			}

@@ -17,6 +17,8 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/rotating"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/certificates"
+	"github.com/meshgw/meshgw/node/secrets"
 	"github.com/meshgw/meshgw/node/settings"
 )
 
@@ -58,9 +60,9 @@ func addEntry(t *testing.T, n *Node, row saved.Row, text string) (marker []byte)
 	var err error
 	marker = []byte(text)
 	switch row.Name {
-	case secretsState:
+	case secrets.StateName:
 		_, err = n.secrets.PutSecret(api.SecretRequest{Name: text, Content: "x"}, "")
-	case certificatesState:
+	case certificates.StateName:
 		n.automatic.Automatic.Store().SetAccount(time.Now(), text)
 	case "login-keys":
 		keys := rotating.New(rotating.Config{Now: time.Now, Push: func(string) {}})
@@ -105,7 +107,7 @@ func TestEveryEncryptedStateOutlivesStartsWithAWrongGossipKey(t *testing.T) {
 			addEntries := func(n *Node, text string) map[string][]byte {
 				markers := map[string][]byte{}
 				for _, row := range encryptedRows(n) {
-					if withIrreplaceable || row.Name != secretsState {
+					if withIrreplaceable || row.Name != secrets.StateName {
 						markers[row.Name] = addEntry(t, n, row, text)
 					}
 				}

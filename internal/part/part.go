@@ -5,6 +5,7 @@ package part
 
 import (
 	"context"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -41,3 +42,14 @@ type Part struct {
 
 // Service answers a call from a node of the mesh.
 type Service = func(request []byte) ([]byte, error)
+
+// Together returns a Run that runs all loops, each in its own goroutine.
+func Together(loops ...func(context.Context)) func(context.Context) {
+	return func(ctx context.Context) {
+		var all sync.WaitGroup
+		for _, run := range loops {
+			all.Go(func() { run(ctx) })
+		}
+		all.Wait()
+	}
+}

@@ -20,11 +20,11 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
-	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/gossip"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/state/saved"
 
+	"github.com/meshgw/meshgw/internal/part"
 	"github.com/meshgw/meshgw/node/settings"
 )
 
@@ -106,18 +106,19 @@ func New(cfg *settings.Config, now func() time.Time, log zerolog.Logger) (n *Nod
 	return n, err
 }
 
-// Feature returns what the enrollment adds to a node. A node without automatic certificates only explains why it
+// Part returns what the enrollment adds to a node. A node without automatic certificates only explains why it
 // cannot invite or revoke.
-func (n *Node) Feature() feature.Feature {
-	f := feature.Feature{
+func (n *Node) Part() part.Part {
+	p := part.Part{
 		Name:     "enrollment",
-		Services: map[string]feature.Service{rotationService: n.serveOrder},
+		Services: map[string]part.Service{rotationService: n.serveOrder},
 		Calls:    n.Calls(),
 	}
 	if n.identity != nil {
-		f.Run = n.run
-		f.Services[claimService] = n.serveClaim
-		f.States = []saved.Row{{
+		p.Run = n.run
+		p.Findings = n.Findings
+		p.Services[claimService] = n.serveClaim
+		p.States = []saved.Row{{
 			Name:      pinsState,
 			State:     gossipedPins{n},
 			File:      n.file,
@@ -125,7 +126,7 @@ func (n *Node) Feature() feature.Feature {
 			Backup:    saved.NotBackedUp, // a restored mesh must trust no old node, CA or join token
 		}}
 	}
-	return f
+	return p
 }
 
 // Connect supplies the other parts of the node. It must be called before the node runs.

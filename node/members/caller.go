@@ -38,7 +38,7 @@ type Caller struct {
 	members *List
 }
 
-// NewCaller returns a Caller. It does not use the mesh yet.
+// NewCaller returns a Caller.
 func NewCaller(self *local.Node, mesh Transport, members *List) *Caller {
 	return &Caller{
 		self:    self.Config.Node.Name,
@@ -51,7 +51,7 @@ func NewCaller(self *local.Node, mesh Transport, members *List) *Caller {
 
 // CallAll calls a service of every node that has not left, this one included, and returns
 // the results by node name. Failed nodes are called too: they may be unreachable only for
-// gossip. See gossip.Config.Services.
+// gossip. See gossip.Handlers.
 func (c *Caller) CallAll(ctx context.Context, service string, request []byte) []calls.Result {
 	return c.callByStatus(ctx, service, request, api.MemberAlive, api.MemberFailed)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/part"
 	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/local"
 	"github.com/meshgw/meshgw/node/machine"
@@ -119,15 +120,20 @@ func (d *MeshDNS) Close() {
 	}
 }
 
-// Loops returns the background work that the settings ask for.
-func (d *MeshDNS) Loops() (all []func(context.Context)) {
+// Part returns what the name server adds to a node. It has to be called after Listen.
+func (d *MeshDNS) Part() part.Part {
+	var loops []func(context.Context)
 	if d.server != nil {
-		all = append(all, d.serve)
+		loops = append(loops, d.serve)
 	}
 	if d.self.Config.ACME.DNS == "mesh" {
-		all = append(all, d.Publisher.Run)
+		loops = append(loops, d.Publisher.Run)
 	}
-	return all
+	return part.Part{
+		Name:     "name-server",
+		Services: map[string]part.Service{ChallengeService: d.ServeChallenges},
+		Run:      part.Together(loops...),
+	}
 }
 
 // serve answers queries until ctx ends. It first waits briefly for the mesh, so that the queries that have arrived

@@ -60,18 +60,18 @@ func (r *replica) open() {
 		Now: func() time.Time { return r.now }, Log: zerolog.Nop(),
 		Tables:      func() []*routetable.Table { return []*routetable.Table{r.table} },
 		HasCaughtUp: func() bool { return true },
-		Mesh: confirm.Mesh{Node: "self", Region: "eu", Members: func() (all []confirm.Member) {
-			for name := range r.peers {
-				all = append(all, confirm.Member{Name: name, Region: name[:2]})
-			}
-			return append(all, confirm.Member{Name: "self", Region: "eu"})
-		}, Call: func(_ context.Context, node, _ string, request []byte) ([]byte, error) {
-			if r.peers[node] == nil {
-				return nil, errors.New("unreachable")
-			}
-			return r.peers[node].ServeConfirm(request)
-		}},
 	})
+	r.ConfirmWith(confirm.Mesh{Node: "self", Region: "eu", Members: func() (all []confirm.Member) {
+		for name := range r.peers {
+			all = append(all, confirm.Member{Name: name, Region: name[:2]})
+		}
+		return append(all, confirm.Member{Name: "self", Region: "eu"})
+	}, Call: func(_ context.Context, node, _ string, request []byte) ([]byte, error) {
+		if r.peers[node] == nil {
+			return nil, errors.New("unreachable")
+		}
+		return r.peers[node].ServeConfirm(request)
+	}})
 	var err error
 	r.dir, err = datadir.Open(r.path, zerolog.Nop())
 	r.must(err)

@@ -48,9 +48,6 @@ type Config struct {
 	// Changed is called after entries have changed. It must not block, and may be nil.
 	Changed func()
 
-	// Mesh lets a change wait for other nodes.
-	Mesh confirm.Mesh
-
 	// CheckUpgraded returns an *api.Problem while a member of the mesh would ignore a feature. It may be nil.
 	CheckUpgraded func(feature string) error
 }
@@ -58,6 +55,8 @@ type Config struct {
 // Store is this node's replica of the stored tenants. It implements gossip.State, and is safe for
 // concurrent use.
 type Store struct {
+	mesh confirm.Mesh // set by ConfirmWith
+
 	*saved.Map
 	cfg Config
 

@@ -12,6 +12,9 @@ import (
 // entries of the change, so the answer depends neither on gossip nor on unrelated changes.
 const ConfirmService = "tenants"
 
+// ConfirmWith sets the nodes that a change can wait for. It has to be called before the first change.
+func (s *Store) ConfirmWith(mesh confirm.Mesh) { s.mesh = mesh }
+
 // ServeConfirm answers a call of ConfirmService.
 func (s *Store) ServeConfirm(entries []byte) ([]byte, error) {
 	s.handOvers.Add(1)
@@ -28,7 +31,7 @@ func (s *Store) await(ctx context.Context, entries []string, o api.TenantOptions
 	for _, entry := range slices.Compact(entries) {
 		request = s.Values().AppendEntry(request, entry)
 	}
-	return new(api.TenantWait(s.cfg.Mesh.Await(
+	return new(api.TenantWait(s.mesh.Await(
 		ctx,
 		api.WaitOptions{Wait: o.Wait, Timeout: o.Timeout},
 		confirm.Request{Service: ConfirmService, Body: request, Flush: s.File.Flush},

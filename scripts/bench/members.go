@@ -83,7 +83,10 @@ func startMember(name, seed string, routes *replica.Store) (m *member, err error
 		return nil, err
 	}
 	states := map[string]gossip.State{"nodes": m.reports, "routes": routes}
-	if m.mesh, err = gossip.New(cfg, states, zerolog.Nop()); err != nil {
+	if m.mesh, err = gossip.New(cfg, zerolog.Nop()); err != nil {
+		return nil, err
+	}
+	if err := m.mesh.Register(gossip.Handlers{States: states}); err != nil {
 		return nil, err
 	}
 	if err := m.mesh.Listen(); err != nil {

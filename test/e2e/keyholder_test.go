@@ -37,7 +37,10 @@ func keyHolder(t *testing.T, w *world, seed *process) *gossip.Mesh {
 	}
 	m, err := gossip.New(gossip.Config{
 		Name: "eve", ID: "eve", Region: "\xff\xfe not text", Bind: "127.0.0.1:0", Seeds: []string{seed.listen.Gossip}, KeyringFile: w.keyring, Profile: "local",
-	}, states, zerolog.Nop())
+	}, zerolog.Nop())
+	if err == nil {
+		err = m.Register(gossip.Handlers{States: states})
+	}
 	if err == nil {
 		err = m.Listen()
 	}

@@ -16,7 +16,7 @@ import (
 // the state with gossip, loads and saves its file, and encrypts the file again after a key rotation. The Table also
 // lists the states that a node must fetch before it is ready.
 //
-// The rows of the node are in node/states.go. A feature adds its own rows.
+// Each part of a node, and each feature, lists its rows in part.Part.States.
 
 // RowState is a gossip.State, which documents the methods. It is repeated here so that a feature does not have to
 // import gossip.
@@ -79,15 +79,19 @@ type Table struct {
 	encrypts bool
 	rows     []Row
 	push     func(state string) // nil until Connect is called
-	opened   []*File            // the files that Open has opened, and Run therefore runs
+	isOpen   bool
+	opened   []*File // the files that Open has opened, and Run therefore runs
 }
 
 // NewTable returns an empty table. encrypts says whether gossip is encrypted.
 func NewTable(encrypts bool) *Table { return &Table{encrypts: encrypts} }
 
-// Add adds rows. It fails if a name is already in use.
+// Add adds rows. It fails if a name is already in use, and after Open.
 func (t *Table) Add(rows ...Row) error {
 	for _, row := range rows {
+		if t.isOpen {
+			return fmt.Errorf("the replicated state %q was added after the states were loaded", row.Name)
+		}
 		for _, known := range t.rows {
 			if known.Name == row.Name {
 				return fmt.Errorf("two replicated states are named %q", row.Name)
@@ -144,6 +148,7 @@ func (t *Table) Open(
 	meshFor func(state string) Mesh,
 	log zerolog.Logger,
 ) error {
+	t.isOpen = true
 	for _, row := range t.rows {
 		if row.File == nil {
 			continue

@@ -119,7 +119,10 @@ func (c *crowd) join(ctx context.Context) error {
 	ctx, c.stop = context.WithCancel(ctx)
 	config := gossip.Config{Name: "hub", ID: "hub", Region: realHome, Bind: hubAddr, Seeds: []string{realAddr}}
 	states := map[string]gossip.State{"nodes": c.reports, "health": c.health}
-	hub, err := gossip.New(config, states, zerolog.Nop())
+	hub, err := gossip.New(config, zerolog.Nop())
+	if err == nil {
+		err = hub.Register(gossip.Handlers{States: states})
+	}
 	if err == nil {
 		err = hub.Listen()
 	}
