@@ -5,13 +5,13 @@
 //
 //   - node_: the assembly. node_open.go creates the parts, node_config.go passes the settings to gossip and the
 //     other parts, node_startup.go connects the record of the mesh with startup, node_events.go passes events between
-//     the parts, and node_serve.go runs and stops them.
-//   - api_: the admin port. api_calls.go collects the rows of the admin API, which the parts have beside their data.
-//     The other files connect the status, drains and reloads to it.
+//     the parts, node_routes.go answers the route table's questions, and node_serve.go runs and stops the parts.
+//   - api_: the admin port. api_calls.go gives the parts what their admin calls need. The other files connect the
+//     status, drains and reloads to the port.
 //   - local_: the settings, log, clock and machine of this process.
 //
-// The replicated states are listed in states.go, and their empty replicas in states_empty.go. The optional features
-// are in features.go.
+// parts.go lists the parts, each of which declares its own states, services, admin calls, loop, metrics and findings.
+// features.go lists the optional features, and states_empty.go has the empty replicas with which a backup is checked.
 //
 // The work itself is done in the subpackages, which do not know Node. These decide how a node starts and stops:
 //
