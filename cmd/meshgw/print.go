@@ -53,14 +53,6 @@ func sanitize(arg any) any {
 	return arg
 }
 
-// count returns a number with its noun in the singular or plural.
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 // newTable returns a writer that aligns columns, which are separated by tabs. Flush it at the end.
 func newTable(w io.Writer) *tabwriter.Writer { return tabwriter.NewWriter(w, 0, 4, 2, ' ', 0) }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 func routesListCommand() *cobra.Command {
@@ -58,7 +59,7 @@ func firstFew(texts []string) string {
 	if len(texts) <= most {
 		return strings.Join(texts, ", ")
 	}
-	return strings.Join(texts[:most], ", ") + " and " + count(len(texts)-most, "other")
+	return strings.Join(texts[:most], ", ") + " and " + prose.Count(len(texts)-most, "other")
 }
 
 func routesDeleteCommand() *cobra.Command {

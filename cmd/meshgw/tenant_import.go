@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/meshgw/internal/tenantfile"
 	"github.com/meshgw/meshgw/internal/files"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 func tenantImportCommand() *cobra.Command {
@@ -159,7 +160,7 @@ func partialImportError(stored api.TenantImport, err error) error {
 		p.Detail = strings.TrimPrefix(p.Detail, "nothing was changed, because ") // true only of the last batch
 	}
 	return fmt.Errorf("only %s were imported, and it is safe to repeat the import: %w",
-		count(stored.Created+stored.Existing, "tenant"), err)
+		prose.Count(stored.Created+stored.Existing, "tenant"), err)
 }
 
 // checkTenantImport makes the dry run that o asks for, and collects the errors of all batches.

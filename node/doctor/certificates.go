@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // expiryNotice is the remaining lifetime from which a certificate is reported. For lifetimes
@@ -127,7 +128,7 @@ func expiryText(now, until time.Time) string {
 // FormatDuration rounds a duration to minutes, or to days if it lasts two days or more.
 func FormatDuration(d time.Duration) string {
 	if d >= 48*time.Hour {
-		return plural(int(d/(24*time.Hour)), "day")
+		return prose.Count(int(d/(24*time.Hour)), "day")
 	}
 	return d.Round(time.Minute).String()
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/telemetry/trend"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // harmfulChanges reports each change with which the trouble of some routes began. A change whose purpose is to reject
@@ -70,7 +71,7 @@ func (r Survey) harmFinding(routes []*routeShares) api.Finding {
 		fate = "have failed"
 		filter.Status = "failed"
 	}
-	requests := plural(int(h.Requests), unit(worst.TCP))
+	requests := prose.Count(int(h.Requests), unit(worst.TCP))
 	what := fmt.Sprintf("since version %s, %s ago, %s on route %s %s (%s)",
 		h.Version, h.Age.Round(time.Second), requests, worst.Name, fate, percent(h.Share))
 	switch {

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // Survey has the reports of all nodes, as one node collected them. It has many methods: one for
@@ -157,22 +157,8 @@ func (g *groups[K]) findings(
 	return all
 }
 
-// plural returns a number with its noun in the singular or plural.
-func plural(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %ss", n, one)
-}
-
 // joinSome joins up to six names and counts the rest.
-func joinSome(names []string) string {
-	const most = 6
-	if len(names) > most {
-		return strings.Join(names[:most], ", ") + fmt.Sprintf(" and %d more", len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+func joinSome(names []string) string { return prose.List(names, 6) }
 
 func short(digest string) string { return digest[:min(len(digest), 12)] }
 

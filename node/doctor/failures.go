@@ -10,6 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/telemetry/trend"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // failures reports the routes with a high share of failed requests, in one finding for each cause. A few errors are
@@ -182,7 +183,7 @@ func (g *failureGroup) upstreams() (names []string) {
 }
 
 func failureText(count int, noun, status string) string {
-	return plural(count, noun) + " failed" + withStatus(status)
+	return prose.Count(count, noun) + " failed" + withStatus(status)
 }
 
 // ofUpstreams names upstreams at the end of a text. It is empty for requests that fail before an upstream is chosen.
@@ -265,7 +266,8 @@ func (r Survey) errorSummary(routes []*routeShares) string {
 	var failed []string
 	for _, noun := range slices.Sorted(maps.Keys(totals)) {
 		if total := totals[noun]; total[trend.Failed] > 0 {
-			failed = append(failed, fmt.Sprintf("%d of %s", total[trend.Failed], plural(int(total[trend.All]), noun)))
+			failed = append(failed,
+				fmt.Sprintf("%d of %s", total[trend.Failed], prose.Count(int(total[trend.All]), noun)))
 		}
 	}
 	if len(failed) == 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/telemetry/trend"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // These bounds keep a diagnosis small, however much is wrong.
@@ -181,7 +182,7 @@ func lostRegionFinding(t *trouble, incident api.Incident) api.Finding {
 			t.lostRegion, joinSome(found.Nodes), verb(n, "does", "do"))
 	}
 	if n := len(t.services()); n > 0 {
-		found.What += fmt.Sprintf(", and %s %s lost endpoints there", plural(n, "service"), verb(n, "has", "have"))
+		found.What += fmt.Sprintf(", and %s %s lost endpoints there", prose.Count(n, "service"), verb(n, "has", "have"))
 	}
 	found.What += t.outcome(incident)
 	if incident.FailedPerSecond > 0 {

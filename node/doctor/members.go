@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 const (
@@ -22,9 +23,9 @@ const (
 // clocks.
 func (r Survey) members() api.Check {
 	c := api.Check{Name: api.CheckMembers}
-	c.Summary = plural(len(r.Answers), "node") + " responded"
+	c.Summary = prose.Count(len(r.Answers), "node") + " responded"
 	if len(r.Silent) > 0 {
-		c.Summary = fmt.Sprintf("%d of %s responded", len(r.Answers), plural(len(r.Answers)+len(r.Silent), "node"))
+		c.Summary = fmt.Sprintf("%d of %s responded", len(r.Answers), prose.Count(len(r.Answers)+len(r.Silent), "node"))
 	}
 	for _, u := range r.Unsupported {
 		c.Findings = append(c.Findings, api.Finding{

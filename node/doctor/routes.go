@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // driftDelay is how long a node may serve an older table before it is reported. Changes
@@ -19,13 +20,13 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 		Notes: slices.Concat(r.maintenance(), r.trial(), r.sources(), r.openGuards(true), r.uncheckedGuards()),
 	}
 	version, digest, holders := r.newest()
-	c.Summary = fmt.Sprintf("%s on version %d %s", plural(holders, "node"), version, short(digest))
+	c.Summary = fmt.Sprintf("%s on version %d %s", prose.Count(holders, "node"), version, short(digest))
 	if holders < len(r.Answers) {
 		c.Summary = fmt.Sprintf("%d of %s on version %d %s",
-			holders, plural(len(r.Answers), "node"), version, short(digest))
+			holders, prose.Count(len(r.Answers), "node"), version, short(digest))
 	}
 	for _, lag := range r.laggingNodes(version, digest) {
-		behind := plural(int(lag.VersionsBehind), "version")
+		behind := prose.Count(int(lag.VersionsBehind), "version")
 		const format = "%s is on version %d %s, %s behind: %s"
 		c.Findings = append(c.Findings, api.Finding{
 			Code:  "node_behind",
@@ -70,7 +71,7 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 		c.Findings,
 		conflicts.findings("edits_overwritten", func(n int, _ []string) (what, next string) {
 			const advice = " overwritten by concurrent edits: apply these objects again"
-			return plural(n, "edit") + " " + verb(n, "was", "were") + advice, showHistory
+			return prose.Count(n, "edit") + " " + verb(n, "was", "were") + advice, showHistory
 		})...)
 	return c
 }

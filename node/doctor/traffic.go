@@ -10,6 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/telemetry/trend"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 const (
@@ -41,7 +42,7 @@ func (r Survey) traffic(shares []*routeShares) api.Check {
 	case judged == 0:
 		c.Summary = "not enough history yet: a route needs about a minute of requests"
 	default:
-		c.Summary = plural(judged, "route") + " with the usual traffic"
+		c.Summary = prose.Count(judged, "route") + " with the usual traffic"
 	}
 	return c
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // Unfinished has operations that were started and never completed, and problems that only
@@ -195,7 +196,7 @@ func (r Survey) hangingEndpoints() []api.Finding {
 			key.upstream,
 			inRegion(key.region),
 			key.url,
-			plural(clients[key], "client"),
+			prose.Count(clients[key], "client"),
 		)
 		if key.inUse {
 			what += "; it still gets requests, because no health check or timeout has taken it out of service"

@@ -11,6 +11,7 @@ import (
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/telemetry/trend"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // unhealthyEndpoint is an endpoint that is out of service on one or more nodes.
@@ -165,9 +166,9 @@ func (all *upstreamReports) summary(r Survey) string {
 		bad += len(urls)
 	}
 	if bad > 0 {
-		return fmt.Sprintf("%d of %s unhealthy", bad, plural(endpoints, "endpoint"))
+		return fmt.Sprintf("%d of %s unhealthy", bad, prose.Count(endpoints, "endpoint"))
 	}
-	return fmt.Sprintf("%s, %s, all healthy", plural(upstreams, "upstream"), plural(endpoints, "endpoint"))
+	return fmt.Sprintf("%s, %s, all healthy", prose.Count(upstreams, "upstream"), prose.Count(endpoints, "endpoint"))
 }
 
 // overloaded reports upstreams whose requests are rejected though they have endpoints in service.

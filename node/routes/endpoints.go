@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/replica"
 	"github.com/meshgw/meshgw/routetable/routefile"
@@ -92,11 +93,7 @@ func usersOutside(spec *routetable.Spec, p *replica.PreparedEdit) map[string][]s
 // someNames lists the first names and counts the rest.
 func someNames(names []string) string {
 	const most = 20
-	text := strings.Join(names[:min(len(names), most)], ", ")
-	if more := len(names) - most; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
+	return prose.List(names, most)
 }
 
 // adminEndpoints warns of each upstream of spec that leads to this node's admin port. next has these upstreams compiled.

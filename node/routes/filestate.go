@@ -11,6 +11,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/text/printable"
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/filesync"
 	"github.com/meshgw/meshgw/routetable/replica"
@@ -203,9 +204,5 @@ func summaryOfNames(objects []filesync.Object) string {
 	for _, o := range objects[:min(len(objects), most)] {
 		all = append(all, strings.Replace(o.ID, "/", " ", 1))
 	}
-	text := strings.Join(all, ", ")
-	if more := len(objects) - most; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
+	return prose.ListOf(all, len(objects))
 }

@@ -3,9 +3,9 @@ package books
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/quota/ledger"
@@ -63,19 +63,20 @@ func (b *Books) Gaps(month billing.Month, peers []Peer) (reasons []string) {
 		return reasons
 	}
 	if names := b.missing(month, peers); len(names) > 0 {
-		reasons = append(reasons, "this node may lack counts of "+listNodes(names)+
+		reasons = append(reasons, "this node may lack counts of "+prose.List(names, maxNamed)+
 			". If a node will not return, run 'meshgw remove NAME'")
 	}
 	if names := olderNames(peers); b.IsActive() && len(names) > 0 {
 		reasons = append(
 			reasons,
-			"the counts may lack requests of these nodes, which run meshgw 0.9.0 or older: "+listNodes(names),
+			"the counts may lack requests of these nodes, which run meshgw 0.9.0 or older: "+
+				prose.List(names, maxNamed),
 		)
 	} else if names := b.uncounted(month); len(names) > 0 {
 		reasons = append(
 			reasons,
 			"the counts may be wrong, because these nodes have run meshgw 0.9.0 or older in this mesh: "+
-				listNodes(names)+". To accept that, run 'meshgw remove NAME'",
+				prose.List(names, maxNamed)+". To accept that, run 'meshgw remove NAME'",
 		)
 	}
 	if b.ledger.HasLostTenants(month) {
@@ -109,13 +110,6 @@ func (b *Books) missing(month billing.Month, peers []Peer) (nodes []string) {
 		}
 	}
 	return nodes
-}
-
-func listNodes(names []string) string {
-	if len(names) <= maxNamed {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
 }
 
 // olderNames returns the names of the peers whose release is not supported.
