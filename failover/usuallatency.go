@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/telemetry/histogram"
 )
 
 const (
@@ -23,6 +25,8 @@ const (
 	latencyBuckets = 32
 	firstBucket    = minAbandonWait / abandonFactor
 )
+
+var latencyBounds = histogram.Exponential(firstBucket, 1.25, latencyBuckets)
 
 // Percentiles describes how long the requests of a route wait for a response.
 type Percentiles struct{ P50, P90 time.Duration }
@@ -51,10 +55,7 @@ func (u *usualLatency) get() Percentiles {
 }
 
 func (u *usualLatency) add(now time.Time, latency time.Duration) {
-	i := 0
-	for bound := firstBucket; latency > bound && i < latencyBuckets-1; bound = nextBucket(bound) {
-		i++
-	}
+	i := latencyBounds.Index(latency)
 	if until := u.firstUntil.Load(); until != nil && now.Sub(*until) < latency {
 		u.correctFirstPeriod(i)
 		return
@@ -64,9 +65,6 @@ func (u *usualLatency) add(now time.Time, latency time.Duration) {
 		u.endPeriod(now)
 	}
 }
-
-// nextBucket returns the upper bound of the bucket that follows a bucket with the given upper bound.
-func nextBucket(bound time.Duration) time.Duration { return bound + bound/4 }
 
 // endPeriod ends the current period if it has enough responses.
 func (u *usualLatency) endPeriod(now time.Time) {
@@ -124,21 +122,8 @@ func (u *usualLatency) updateLowest() {
 type latencyCounts [latencyBuckets]uint32
 
 func (c *latencyCounts) percentiles() Percentiles {
-	return Percentiles{P50: c.percentile(50), P90: c.percentile(90)}
-}
-
-// percentile returns the upper bound of the bucket with a percentile.
-func (c *latencyCounts) percentile(percent uint64) time.Duration {
-	var total, faster uint64
-	for _, n := range c {
-		total += uint64(n)
+	return Percentiles{
+		P50: latencyBounds[histogram.Percentile(c[:], 50)],
+		P90: latencyBounds[histogram.Percentile(c[:], 90)],
 	}
-	bound := firstBucket
-	for _, n := range c {
-		faster += uint64(n)
-		if 100*faster < percent*total {
-			bound = nextBucket(bound)
-		}
-	}
-	return bound
 }

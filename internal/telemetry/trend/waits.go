@@ -1,9 +1,10 @@
 package trend
 
 import (
-	"math/bits"
 	"slices"
 	"time"
+
+	"github.com/meshgw/meshgw/internal/telemetry/histogram"
 )
 
 // WaitClasses is the number of classes into which the waits for an upstream are sorted. Class 0 has the waits below
@@ -25,10 +26,10 @@ const (
 	maxSlowSlots = int(30 * time.Minute / SlotLength)
 )
 
-// ClassOf returns the class of a wait.
-func ClassOf(wait time.Duration) int {
-	return min(bits.Len64(uint64(max(0, wait)/shortWait)), WaitClasses-1)
-}
+var classEnds = histogram.Exponential(shortWait, 2, WaitClasses)
+
+// ClassOf returns the class of a wait. A wait that equals the end of a class belongs to the next class.
+func ClassOf(wait time.Duration) int { return classEnds.Index(wait + 1) }
 
 // startOf returns the shortest wait of a class above 0.
 func startOf(class int) time.Duration { return shortWait << (class - 1) }
@@ -51,12 +52,7 @@ func (u *usualWaits) learn(s *Slot) {
 
 // firstSlowClass returns the class from which a request is slow. It can be above the last class.
 func (u *usualWaits) firstSlowClass() int {
-	half := sumOf(u.classes[:]) / 2
-	median := 0
-	for median < WaitClasses-1 && sumOf(u.classes[:median+1]) < half {
-		median++
-	}
-	return median + slowClasses
+	return histogram.Percentile(u.classes[:], 50) + slowClasses
 }
 
 // UsualWait returns the time within which 99 % of a route's requests usually get a response, rounded up to the end of
@@ -66,13 +62,7 @@ func (t *Tracker) UsualWait(route string) time.Duration {
 	if line == nil {
 		return 0
 	}
-	classes := line.waits.classes[:]
-	most := 0.99 * sumOf(classes)
-	class := 0
-	for class < WaitClasses-1 && sumOf(classes[:class+1]) < most {
-		class++
-	}
-	return startOf(class + 1)
+	return classEnds[histogram.Percentile(line.waits.classes[:], 99)]
 }
 
 // firstLongClass is the class of the waits from four to eight seconds.
