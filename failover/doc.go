@@ -13,6 +13,8 @@
 // SplitByRegion moves requests away from a failing region. The caller has to keep moved requests
 // from overloading another region, because retries and last resorts do not follow the shares.
 //
+// Package verdict says what the end of an attempt means for an Endpoint and for a RegionJudge.
+//
 // An endpoint is judged only by its health check and by the outcomes of requests. A slow request counts
 // against the endpoint only when it exceeds a configured timeout.
 //

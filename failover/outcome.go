@@ -17,6 +17,15 @@ const (
 	Abandoned                        // the client disconnected after waiting much longer than usual: see Abandonments
 )
 
+// StatusOutcome returns the outcome of an attempt with a response.
+func StatusOutcome(status int) OutcomeKind {
+	switch status {
+	case 502, 503, 504:
+		return Unavailable
+	}
+	return OK
+}
+
 // Failed reports whether the endpoint is to blame.
 func (k OutcomeKind) Failed() bool { return k != OK && k != Canceled }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/meshgw/meshgw/dataplane/protocol/link"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
-	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -32,14 +31,6 @@ func (x *Exchange) DetectGRPC() {
 	if timeout, ok := grpc.ParseTimeout(value, link.MaxDeadline); ok && count == 1 {
 		x.GRPCDeadline = x.Start.Add(timeout)
 	}
-}
-
-// IsStatusInTrailers reports whether the status of the call will follow in the trailers.
-func (x *Exchange) IsStatusInTrailers(kind failover.OutcomeKind) bool {
-	return x.GRPC &&
-		kind == failover.OK &&
-		x.Result.GRPCStatus == grpc.Unset &&
-		x.Attempt.Endpoint.Gateway == ""
 }
 
 // IsGRPCDeadline reports whether err means that the deadline of the call has passed.

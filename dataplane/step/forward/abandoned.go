@@ -9,52 +9,39 @@ import (
 )
 
 // markIfAbandoned records whether the client has given up on its upstream, after a wait has ended without a response.
-// Unlike isAbandoned, it judges the whole request and not an endpoint, so queues, connecting, earlier attempts and other
-// regions count as waiting. It must be called before the upload is stopped.
+// It judges the whole request and not an attempt, so queues, connecting, earlier attempts and other regions count as
+// waiting. It must be called before the upload is stopped.
 func markIfAbandoned(x *exchange.Exchange) {
-	since := x.Attempt.FirstPick
+	wait := waitAfterSending
 	if x.Attempt.Upload == nil {
-		x.Attempt.Abandoned = leftAfterLongWait(x, since) && !mayBeLongPoll(x)
-		return
+		wait = waitUntilGivingUp
 	}
-	x.Attempt.Abandoned = gaveUpAfterSending(x, since) && !mayBeLongPoll(x)
+	x.Attempt.Abandoned = x.Target.Latency.FarExceeded(wait(x, x.Attempt.FirstPick, time.Now())) && !mayBeLongPoll(x)
 }
 
-// isAbandoned reports whether the client has given up after it had waited for an endpoint, since begun, much longer
-// than responses of the route usually take. A gRPC call is also given up when its deadline passes.
-//
-// Three kinds of requests do not count: those whose client was still sending the body; long polls and gRPC calls
-// without a deadline, which may be silent for long; and those sent to a gateway, which watches its own endpoints.
-func isAbandoned(x *exchange.Exchange, f *record, begun time.Time) bool {
-	return x.Attempt.Endpoint.Gateway == "" && hasGivenUp(x, f, begun) && !mayBeLongPoll(x)
-}
-
-// hasGivenUp is like isAbandoned, but includes long polls and the requests that were sent to a gateway.
-func hasGivenUp(x *exchange.Exchange, f *record, begun time.Time) bool {
-	return f.wasSent() && gaveUpAfterSending(x, begun)
-}
-
-// gaveUpAfterSending is like leftAfterLongWait, but leaves out the time in which the client was sending the body.
-func gaveUpAfterSending(x *exchange.Exchange, begun time.Time) bool {
+// waitAfterSending is like waitUntilGivingUp, but leaves out the time in which the client was sending the body. It is
+// zero if the client was still sending, and for a gRPC call without a deadline, which may be silent for long.
+func waitAfterSending(x *exchange.Exchange, begun, now time.Time) time.Duration {
 	since, isWaiting := waitingSince(x, begun)
 	if !isWaiting && x.Attempt.Upload != nil && x.GRPCDeadline.IsZero() {
 		since, isWaiting = x.Attempt.Upload.BlockedSince() // a hung endpoint does not read a large body
 	}
 	if x.GRPCDeadline.IsZero() && (!isWaiting || x.GRPC) {
-		return false
+		return 0
 	}
-	return leftAfterLongWait(x, since)
+	return waitUntilGivingUp(x, since, now)
 }
 
-// leftAfterLongWait reports whether the client has left, or its gRPC deadline has passed, much later than the route's
-// responses usually arrive.
-func leftAfterLongWait(x *exchange.Exchange, since time.Time) bool {
-	gaveUp, at := x.Disconnect.CloseTime()
-	if x.IsPastGRPCDeadline(time.Now()) {
-		gaveUp = true
-		at = x.GRPCDeadline
+// waitUntilGivingUp returns how long after since the client has left, or its gRPC deadline has passed. It is zero if
+// the client still waits.
+func waitUntilGivingUp(x *exchange.Exchange, since, now time.Time) time.Duration {
+	if x.IsPastGRPCDeadline(now) {
+		return x.GRPCDeadline.Sub(since)
 	}
-	return gaveUp && x.Target.Latency.FarExceeded(at.Sub(since))
+	if hasLeft, at := x.Disconnect.CloseTime(); hasLeft {
+		return at.Sub(since)
+	}
+	return 0
 }
 
 // waitingSince returns when the attempt that began at begun had sent the whole request. Until then, the client itself

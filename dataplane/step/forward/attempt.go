@@ -5,23 +5,31 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/protocol/grpc"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/failover/verdict"
 	"github.com/meshgw/meshgw/internal/telemetry"
 )
 
-// attempt makes one attempt at e, which was picked at begun, or at another endpoint that has room earlier. If the record
-// has a response, x holds a slot and a connection until ReleaseUpstream or discardResponse.
-func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun time.Time) record {
-	x.Attempt.Count++
+// attempt makes the attempt that was admitted at begun. It goes to another endpoint if that has room earlier. If the
+// record has a response, x holds a slot and a connection until ReleaseUpstream or discardResponse.
+func (fw *Forwarder) attempt(x *exchange.Exchange, a *admission, begun time.Time) record {
+	e := a.endpoint
+	var heldFrom time.Time
+	if a.slot.IsHeld() {
+		heldFrom = begun
+	}
+	if !x.Attempt.Continues {
+		x.Attempt.Count++
+	}
+	x.Attempt.Continues = false
 	x.Trace.Span = 0
 	x.Scratch.Tried = append(x.Scratch.Tried, e.State)
 	u := x.Target.Upstream
 	fw.Regions.Wake(u)                                         // the request may have waited for a long time
-	foreign := x.Forwarded != nil && len(x.Scratch.Tried) == 1 // count would be 1 again at another address of the name
+	foreign := x.Forwarded != nil && len(x.Scratch.Tried) == 1 // Count is still 1 at another address of the name
 	if foreign {
 		u.Shared.Traffic.ForwardedIn.Add(1)
 	}
@@ -33,7 +41,9 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 		at, err := fw.awaitSlot(x, e, began)
 		if err != nil {
 			markIfAbandoned(x)
-			return fw.queueFailure(x, e, began, err)
+			r := fw.queueFailure(x, e, began, err)
+			fw.judge(x, &r, begun, heldFrom)
+			return r
 		}
 		e = at
 		fw.excusePauses(x)
@@ -43,6 +53,8 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 		x.Attempt.End(begun)
 		r := notSent.because(reason)
 		r.endedAt = begun
+		r.unbegun = verdict.Withdrawn
+		fw.judge(x, &r, begun, heldFrom)
 		return r
 	}
 	if foreign {
@@ -55,16 +67,15 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, e *endpoint.Endpoint, begun t
 	r.endedAt = time.Now()
 	x.Attempt.Seen = x.Attempt.Seen || r.wasSent()
 	x.Attempt.Duration = r.endedAt.Sub(begun)
-	if !r.hasResponse && isAbandoned(x, &r, begun) {
-		r.outcome = failover.Abandoned
-	}
+	v := fw.judge(x, &r, begun, heldFrom)
+	v.Endpoint.Latency = x.Attempt.Duration
 	if r.ending != otherAddressReached {
-		fw.recordAttempt(x, e, begun, x.Attempt.Duration, r.outcome.String())
+		fw.recordAttempt(x, e, begun, x.Attempt.Duration, v.Logged.String())
 	}
 	if r.hasResponse {
-		fw.noteResponse(x, &r)
+		fw.noteResponse(x, &r, v.Endpoint)
 	} else {
-		fw.endFailed(x, &r, begun, responses)
+		fw.endFailed(x, &r, v.Endpoint, responses)
 	}
 	return r
 }
@@ -84,53 +95,37 @@ func reasonNotToSend(x *exchange.Exchange, e *endpoint.Endpoint, hasWaited bool)
 // not wait for such requests, so nothing else would keep them from piling up. The check costs a system call.
 func isWithdrawn(x *exchange.Exchange) bool { return x.Forwarded != nil && x.Downstream.Gone() }
 
-// noteResponse reports a response head to the endpoint's breaker, and completes the record.
-func (fw *Forwarder) noteResponse(x *exchange.Exchange, r *record) {
-	stream := isStream(&x.Attempt.Response)
-	x.Attempt.Outcome = failover.Outcome{
-		Kind:        r.outcome,
-		Latency:     x.Attempt.Duration,
-		Answered:    true,
-		Stream:      stream,
-		Later:       x.IsStatusInTrailers(r.outcome),
-		Client:      clientHash(x.Client),
-		ServerError: isServerError(x),
-		Busy:        r.outcome == failover.Unavailable && isBusy(x),
-		Throttled:   isThrottled(x),
-	}
-	x.Attempt.Endpoint.State.Answer(r.endedAt, x.Attempt.Outcome)
-	if stream {
+// noteResponse reports the outcome of a response head to the endpoint, and drops a response that is not for the client.
+func (fw *Forwarder) noteResponse(x *exchange.Exchange, r *record, outcome failover.Outcome) {
+	outcome.Stream = isStream(&x.Attempt.Response)
+	outcome.Client = clientHash(x.Client)
+	x.Attempt.Outcome = outcome
+	x.Attempt.Endpoint.State.Answer(r.endedAt, outcome)
+	if outcome.Stream {
 		x.Attempt.MakeStream()
 	}
-	if r.ending == remoteFull { // it says nothing about the region's health, and is not meant for the client
+	if r.ending == remoteFull {
 		r.hasResponse = false
 		x.Attempt.Body.Whole() // this lets the link be reused, so that a refusal costs no handshake
 		fw.ReleaseUpstream(x, r.endedAt, nil)
 		x.Attempt.Response.Fields = nil
 		return
 	}
-	r.result = judgeResponse(x, r.endedAt)
 	fw.checkForRestart(x, r)
 }
 
-// endFailed ends an attempt that got no response, reports it to the endpoint's breaker, and completes the record.
-// responses is the endpoint's ResponseCount when the attempt began.
-func (fw *Forwarder) endFailed(x *exchange.Exchange, r *record, begun time.Time, responses uint64) {
+// endFailed ends an attempt that got no response, and reports its outcome to the endpoint. responses is the endpoint's
+// ResponseCount when the attempt began.
+func (fw *Forwarder) endFailed(x *exchange.Exchange, r *record, outcome failover.Outcome, responses uint64) {
 	now := r.endedAt
 	markIfAbandoned(x)
-	kind := fw.Endpoints.AdjustForPause(r.outcome, begun)
-	r.result = failureResult(x, r, kind, begun)
 	if r.ending == regionStalled {
 		excludeRegion(x)
-		kind = failover.Canceled // the gateway is not at fault
 	}
 	fw.closeUpstream(x)
-	if kind != failover.Abandoned && x.IsPastGRPCDeadline(now) {
-		kind = failover.Canceled // the client chooses the deadline, so it is no evidence against the endpoint
-	}
 	e := x.Attempt.Endpoint.State
-	e.End(now, failover.Outcome{Kind: kind, Latency: x.Attempt.Duration})
-	if kind == failover.Abandoned {
+	e.End(now, outcome)
+	if outcome.Kind == failover.Abandoned {
 		e.RequestAbandoned(now, clientHash(x.Client), responses)
 		fw.Metrics.Unanswered.WithLabelValues(x.Target.Upstream.Name).Inc()
 	}
@@ -206,23 +201,10 @@ func (fw *Forwarder) ReleaseUpstream(x *exchange.Exchange, now time.Time, err er
 	case x.Attempt.Private:
 		x.Attempt.KeepPrivate(x.Private, now)
 	}
-	outcome := x.Attempt.Outcome
-	outcome.Kind = failover.OK // the status was already reported; this reports only whether the body completed
-	isUnavailableInTrailers := x.Result.GRPCStatus == grpc.Unavailable && x.Attempt.Outcome.Kind == failover.OK
-	if isUnavailableInTrailers && x.Attempt.Endpoint.Gateway == "" {
-		outcome.Kind = failover.Unavailable
+	v := judgeBody(x, now, err)
+	if x.Attempt.AwaitsStatus && v.Region != failover.ResultNone {
+		countResult(x, now, x.Attempt.Endpoint, v.Region)
 	}
-	outcome.ServerError = outcome.Later && isServerError(x)
-	outcome.Throttled = outcome.Later && isThrottled(x)
-	// A gateway ends a response early if its own endpoint has failed, or if the response is read too slowly. Neither is its fault.
-	if cut, ok := exchange.IsIncomplete(err); ok && !x.IsPastGRPCDeadline(now) && x.Attempt.Endpoint.Gateway == "" {
-		outcome.Kind = cut
-	} else if err != nil {
-		outcome.Kind = failover.Canceled
-	}
-	if err == nil {
-		recordLateError(x, now)
-	}
-	x.Attempt.Endpoint.State.End(now, outcome)
+	x.Attempt.Endpoint.State.End(now, v.Endpoint)
 	x.Attempt.End(now)
 }

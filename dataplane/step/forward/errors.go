@@ -142,7 +142,9 @@ func isEOF(err error) bool {
 // responseRecord returns the record of an attempt that has got a response.
 func (fw *Forwarder) responseRecord(x *exchange.Exchange) record {
 	r := responseEnding(x).record()
-	r.outcome = fw.responseOutcome(x)
+	if x.GRPC {
+		x.Result.GRPCStatus = exchange.GRPCStatusIn(x.Attempt.Response.Fields)
+	}
 	switch r.ending {
 	case errorStatus:
 		r.retryReason = routetable.RetryOnStatus(x.Attempt.Response.Status)

@@ -126,8 +126,10 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 func (fw *Forwarder) attemptAll(x *exchange.Exchange, a admission, now time.Time) bool {
 	for ; a.endpoint != nil; now = time.Now() {
 		x.Attempt.Claim = a.slot.Claim()
-		r := fw.attempt(x, a.endpoint, now)
-		fw.release(x, a.slot, now, &r)
+		r := fw.attempt(x, &a, now)
+		if a.slot.IsHeld() {
+			a.slot.Release(r.endedAt, r.held, r.signal)
+		}
 		next, lacksRoom := fw.nextAttempt(x, &r)
 		recordResult(x, &r, a.endpoint, next.endpoint)
 		switch {

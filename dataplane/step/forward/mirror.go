@@ -179,7 +179,7 @@ func (fw *Forwarder) deliver(m *exchange.MirrorCopy) (outcome failover.Outcome, 
 		deliver = fw.deliverHTTP2
 	}
 	err := deliver(m, call, func(status int) {
-		outcome = failover.Outcome{Kind: endpoint.StatusOutcome(status), Latency: time.Since(begun), Answered: true}
+		outcome = failover.Outcome{Kind: failover.StatusOutcome(status), Latency: time.Since(begun), Answered: true}
 		if m.Endpoint.Gateway != "" {
 			outcome.Kind = failover.OK // a failing mirror is not the fault of the gateway in front of it
 		}

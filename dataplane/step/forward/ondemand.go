@@ -69,9 +69,7 @@ func (fw *Forwarder) awaitEndpoint(x *exchange.Exchange, f *record, wait time.Du
 			return nil
 		}
 		failed = time.Now()
-		x.Scratch.Tried = x.Scratch.Tried[:0]
-		x.Attempt.Count = 0
-		x.Attempt.Unsent = 0
+		x.StartOver()
 		if e, err := fw.pick(x, failed); err == nil {
 			if x.Attempt.Timeout > 0 {
 				x.Attempt.Timeout += failed.Sub(began) // the timeouts are for running services

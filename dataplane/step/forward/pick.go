@@ -159,7 +159,7 @@ func (fw *Forwarder) pickForRetry(x *exchange.Exchange, f *record) (*endpoint.En
 		}
 		e = u.EndpointOf[picked]
 	}
-	if x.Forwarded == nil && x.Attempt.Count-x.Attempt.Unsent+1 >= x.Target.Retries.Attempts {
+	if x.Forwarded == nil && !x.HasRetryLeft() {
 		if other := fw.pickOutside(x, first.State.Region(), now); other != nil {
 			return other, nil
 		}

@@ -46,7 +46,7 @@ func TestARetryThatIsATrialRequestIsSentToThatEndpoint(t *testing.T) {
 	stalled := &record{retryReason: routetable.RetryStalled}
 	retry := func() *endpoint.Endpoint {
 		x := &exchange.Exchange{Scratch: &exchange.Scratch{Tried: []*failover.Endpoint{silent.State}}, Decision: exchange.Decision{Target: &live.Target{Upstream: u}}}
-		x.Attempt.Count, x.Attempt.Duration = u.Attempts-1, time.Second
+		x.Attempt.Count, x.Attempt.RetriesUsed, x.Attempt.Duration = u.Attempts-1, u.Attempts-1, time.Second
 		e, err := fw.pickForRetry(x, stalled)
 		if err != nil {
 			t.Fatal(err)

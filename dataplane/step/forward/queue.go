@@ -10,6 +10,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/upstream"
 	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/failover/verdict"
 )
 
 // grpcQueueTimeout is how long a gRPC call without a deadline waits for a slot: endless streams may
@@ -124,17 +125,18 @@ func currentUpstream(table *live.Table, x *exchange.Exchange) *live.Upstream {
 func (fw *Forwarder) queueFailure(x *exchange.Exchange, e *endpoint.Endpoint, began time.Time, err error) record {
 	r := notSent.record()
 	r.endedAt = time.Now()
-	r.result = failover.ResultRefused
+	r.unbegun = verdict.QueueFull
 	logged := problem.PendingFull.String()
 	switch {
 	case errors.Is(err, upstream.ErrCanceled):
 		logged = failover.Canceled.String()
 		r.Error = exchange.ClientClosed()
-		r.result = failover.ResultNone
+		r.unbegun = verdict.Withdrawn
 	case errors.Is(err, upstream.ErrDismissed):
 		fw.excuseWait(x, began)
 		logged = failover.Stalled.String()
 		r.ending = dismissed
+		r.unbegun = verdict.Dismissed
 		r.Error = noEndpoint(x.Target.Upstream)
 	case errors.Is(err, upstream.ErrPendingFull):
 		r.Error = problem.Error{Code: problem.PendingFull, Detail: "Too many requests are waiting for the upstream."}
@@ -145,6 +147,7 @@ func (fw *Forwarder) queueFailure(x *exchange.Exchange, e *endpoint.Endpoint, be
 		}
 	default:
 		logged = failover.TimedOut.String()
+		r.unbegun = verdict.QueueTimedOut
 		r.Error = problem.Error{Code: problem.UpstreamTimeout, Detail: "No upstream connection became free in time."}
 	}
 	if r.Code == problem.PendingFull {

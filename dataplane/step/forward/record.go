@@ -6,6 +6,8 @@ import (
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
+	"github.com/meshgw/meshgw/failover/spill"
+	"github.com/meshgw/meshgw/failover/verdict"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -20,9 +22,15 @@ type record struct {
 
 	// These two start with the values of the ending. The circumstances can change them.
 	retryReason routetable.RetryOn   // zero means that the attempt is never retried
-	outcome     failover.OutcomeKind // for the endpoint's circuit breaker and the log
+	outcome     failover.OutcomeKind // what has broken an attempt without a response
 
+	// unbegun says why the attempt has not begun at its endpoint. It is zero if the attempt has begun.
+	unbegun verdict.Ending
+
+	// The method judge sets these three.
 	result failover.Result // for the verdict on the endpoint's region
+	signal spill.Signal    // for the limit on moved requests
+	held   time.Duration   // see verdict.Observation
 
 	// unreachableRegion names a region whose gateway cannot reach the endpoints, so that no other gateway there is
 	// tried. It is empty otherwise.

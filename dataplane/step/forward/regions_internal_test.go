@@ -16,6 +16,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/upstream/dial"
 	"github.com/meshgw/meshgw/dataplane/upstream/discovery"
 	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
+	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/sched/pause"
 	"github.com/meshgw/meshgw/internal/telemetry"
 	"github.com/meshgw/meshgw/routetable"
@@ -69,7 +70,7 @@ func requestWithin(u *live.Upstream, regions ...string) *exchange.Exchange {
 	x := &exchange.Exchange{Scratch: &exchange.Scratch{}, Disconnect: &exchange.DisconnectWatcher{}}
 	x.Disconnect.Reset()
 	x.Route = u.ForwardedRule
-	x.Target = &live.Target{Upstream: u}
+	x.Target = &live.Target{Upstream: u, Latency: new(failover.TypicalLatency)}
 	x.Regions = routetable.NewRegionSet(regions)
 	return x
 }
@@ -78,7 +79,7 @@ func TestAnAttemptRefusesAnEndpointOutsideTheRegionsWhateverHasPickedIt(t *testi
 	fw, table := inThreeRegions(t)
 	u := table.Upstreams[0]
 	x := requestWithin(u, "eu", "uk")
-	f := fw.attempt(x, u.Endpoints[1], time.Now())
+	f := fw.attempt(x, &admission{endpoint: u.Endpoints[1]}, time.Now())
 	if f.Code != problem.NoHealthyUpstream || x.Attempt.Endpoint != nil {
 		t.Errorf("got the error %+v and the endpoint %v, want a refusal before any connection", f, x.Attempt.Endpoint)
 	}

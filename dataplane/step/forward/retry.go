@@ -40,26 +40,31 @@ func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *record) (next admissio
 
 // nextEndpoint returns the endpoint for another attempt after f, or nil if there must be none.
 func (fw *Forwarder) nextEndpoint(x *exchange.Exchange, f *record) *endpoint.Endpoint {
+	used := x.Attempt.RetriesUsed
 	switch {
 	case f.ending == otherAddressReached:
-		x.Attempt.Count--
+		x.Attempt.Continues = true
 		return f.otherAddress
 	case isUnsent(x, f):
 		if e := fw.pickForUnsent(x, f); e != nil {
-			x.Attempt.Unsent++
 			return e
 		}
 	case f.cause() == failover.Stalled && hasLostLastGateway(x):
-		x.Attempt.Unsent++
-	case f.ending == crowdedOut && x.Attempt.Unsent < maxUnsent: // a burst needs many connections if each carries few requests
-		x.Attempt.Unsent++
+		return fw.retry(x, f, used)
+	case f.ending == crowdedOut && hasFreeAttemptLeft(x): // a burst needs many connections if each carries few requests
+		return fw.retry(x, f, used)
 	}
-	return fw.retry(x, f)
+	return fw.retry(x, f, used+1)
 }
 
-// maxUnsent is how many attempts of a request may fail without using up a retry. It bounds the work if thousands of
-// endpoints are down.
-const maxUnsent = 64
+// maxFreeAttempts is how many attempts of a request may fail without using up a retry. It bounds the work if thousands
+// of endpoints are down.
+const maxFreeAttempts = 64
+
+// hasFreeAttemptLeft reports whether the current attempt may fail without using up a retry.
+func hasFreeAttemptLeft(x *exchange.Exchange) bool {
+	return x.Attempt.Count-1-x.Attempt.RetriesUsed < maxFreeAttempts
+}
 
 // isUnsent reports whether the request has reached no endpoint in this attempt and may go on to the next one. That
 // uses up neither a retry nor the retry budget, because no endpoint has done any work.
@@ -70,7 +75,7 @@ func isUnsent(x *exchange.Exchange, f *record) bool {
 	if !unreached && f.ending != dismissed {
 		return false
 	}
-	return x.Attempt.Upload == nil && x.Attempt.Unsent < maxUnsent && hasTimeFor(x, 0)
+	return x.Attempt.Upload == nil && hasFreeAttemptLeft(x) && hasTimeFor(x, 0)
 }
 
 // hasTimeFor reports whether the deadline of the request is more than d away.
@@ -80,17 +85,17 @@ func hasTimeFor(x *exchange.Exchange, d time.Duration) bool {
 
 // retry returns the endpoint for a retry after f, and waits for the backoff. It returns nil
 // if there must be no retry: attempts or retry budget are used up, the request must not be
-// repeated, its deadline is too close, or no endpoint is available.
-func (fw *Forwarder) retry(x *exchange.Exchange, f *record) *endpoint.Endpoint {
+// repeated, its deadline is too close, or no endpoint is available. used is the number of retries
+// that the request will have used with this retry.
+func (fw *Forwarder) retry(x *exchange.Exchange, f *record, used int) *endpoint.Endpoint {
 	u := x.Target.Upstream
 	retries := &x.Target.Retries
-	used := x.Attempt.Count - x.Attempt.Unsent
 	mayResendUnprocessed := f.wasUnprocessed() && used < retries.Attempts+maxUnprocessed
 	switch {
 	case mayResendUnprocessed && (x.Attempt.Upload == nil || x.Attempt.Upload.CanResend()):
 		// Allowed even if the request is not idempotent, since nothing was processed.
 	case f.retryReason == 0,
-		!x.HasRetryLeft(),
+		used >= retries.Attempts,
 		!retries.On.Has(f.retryReason),
 		f.wasSent() && !repeatable(x).After(f.cause(), retries.NamesOn),
 		x.Attempt.Upload != nil:
@@ -100,6 +105,7 @@ func (fw *Forwarder) retry(x *exchange.Exchange, f *record) *endpoint.Endpoint {
 	if !hasTimeFor(x, pause) || (f.usesBudget() && !u.Shared.Budget.Retry(time.Now(), u.RetryBudget)) {
 		return nil
 	}
+	x.Attempt.RetriesUsed = used
 	// This comes last, since it may use up the probe of an open breaker.
 	e, err := fw.pickForRetry(x, f)
 	switch {

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"net/http"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
@@ -22,7 +21,7 @@ type admission struct {
 }
 
 // admit is the gate for moved requests, whatever has chosen e. It admits the attempt at e, at an endpoint of another
-// region if the region of e is full, or not at all. The caller must call release after the attempt.
+// region if the region of e is full, or not at all. The caller must release the slot after the attempt.
 func (fw *Forwarder) admit(x *exchange.Exchange, e *endpoint.Endpoint, now time.Time) admission {
 	plan := x.Target.Upstream.RegionPlan.Load()
 	region := plan.RegionOf(e)
@@ -87,7 +86,6 @@ func (fw *Forwarder) admitAfterRefusal(x *exchange.Exchange, now time.Time) admi
 		return admission{}
 	}
 	excludeRegion(x)
-	x.Attempt.Unsent++
 	return fw.divert(x, plan, full, now)
 }
 
@@ -176,7 +174,7 @@ func rankOf(x *exchange.Exchange, e *endpoint.Endpoint) spill.Rank {
 	switch {
 	case isBoundTo(x, e):
 		return spill.Session
-	case x.Attempt.TestsRegion && x.Attempt.Count == 0:
+	case x.Attempt.TestsRegion && x.Attempt.IsNextTheFirst():
 		return spill.Probe
 	case isBreakerProbe(e):
 		return spill.Probe
@@ -200,44 +198,6 @@ func isBoundTo(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 		return false
 	}
 	return e == bound || (e.Gateway != "" && e.Configured.Region == bound.Configured.Region)
-}
-
-// release frees the slot of an attempt that was admitted at begun.
-func (fw *Forwarder) release(x *exchange.Exchange, slot spill.Slot, begun time.Time, r *record) {
-	if slot.IsHeld() {
-		waited := r.endedAt.Sub(begun) - fw.Pauses.Excused(begun)
-		slot.Release(r.endedAt, waited, loadSignal(x, r, waited))
-	}
-}
-
-// loadSignal returns what an attempt says about the load of its region.
-func loadSignal(x *exchange.Exchange, r *record, waited time.Duration) spill.Signal {
-	switch {
-	case r.result == failover.ResultUnanswered, r.wasStuck(), hasLostPatience(x, waited):
-		return spill.Unanswered
-	case r.Code == problem.PendingFull:
-		return spill.Failed
-	case r.result == failover.ResultNone:
-		return spill.Unknown
-	case !r.wasSent():
-		return spill.Unknown // circuit breakers deal with failed connections
-	case r.result != failover.ResultServed && r.result != failover.ResultSlow:
-		return spill.Failed
-	case x.Attempt.Response.Status == http.StatusTooManyRequests:
-		return spill.Unknown // a quick rejection shows no queue, and is usually meant for one client
-	}
-	return spill.Served
-}
-
-// hasLostPatience reports whether the client has closed its connection or passed its deadline after a longer wait than
-// usual. That includes a client that seems to have only half-closed, and whose response has still arrived. Otherwise,
-// a queue could be two seconds longer than its clients wait, and all requests would seem to be served.
-func hasLostPatience(x *exchange.Exchange, waited time.Duration) bool {
-	if waited <= x.Target.Latency.Usual().P90 || mayBeLongPoll(x) || x.Attempt.IsUploading() {
-		return false
-	}
-	_, closedAt := x.Disconnect.CloseTime()
-	return !closedAt.IsZero() || x.IsPastGRPCDeadline(time.Now())
 }
 
 // rejectForRoom rejects a request for which no region has capacity.

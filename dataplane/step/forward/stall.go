@@ -112,7 +112,7 @@ func mayRetryStall(x *exchange.Exchange) bool {
 // That attempt does not count, because the gateways of a lost region are not all found at the same moment.
 func hasLostLastGateway(x *exchange.Exchange) bool {
 	isLastRetry := !x.HasRetryLeft() && x.Target.Retries.Attempts > 1
-	return isLastRetry && x.Attempt.Unsent < maxUnsent && x.Attempt.Endpoint.State.IsStalled()
+	return isLastRetry && hasFreeAttemptLeft(x) && x.Attempt.Endpoint.State.IsStalled()
 }
 
 // hasAlternative reports whether the request may leave its current endpoint, and a healthy endpoint could take it.

@@ -65,9 +65,7 @@ func (fw *Forwarder) pickAfterEdit(x *exchange.Exchange, f *record) *endpoint.En
 		return nil
 	}
 	fw.awaitFirstCheck(x)
-	x.Scratch.Tried = x.Scratch.Tried[:0]
-	x.Attempt.Count = 0
-	x.Attempt.Unsent = 0
+	x.StartOver()
 	e, _ := fw.pick(x, time.Now()) // nil after an error
 	return e
 }

@@ -7,15 +7,6 @@ import (
 	"github.com/meshgw/meshgw/failover"
 )
 
-// StatusOutcome returns the outcome of an attempt with a response.
-func StatusOutcome(status int) failover.OutcomeKind {
-	switch status {
-	case 502, 503, 504:
-		return failover.Unavailable
-	}
-	return failover.OK
-}
-
 // ConnectOutcome returns the outcome of an attempt that got no connection.
 func ConnectOutcome(err error) failover.OutcomeKind {
 	if dial.IsLocalFailure(err) {
