@@ -174,7 +174,6 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	}
 	en.skipPrepaid(now, to, members)
 	r := en.makeReport(now, to)
-	e.tellSuccessors(now, en, members)
 	hasFewTokens := en.slots == nil &&
 		len(members.Live) > 1 &&
 		en.limit.Rate/float64(members.Known)*members.period.Seconds() < 0.5

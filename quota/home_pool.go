@@ -60,10 +60,8 @@ type recovery struct {
 	// This is only for a limit with Reserves.
 	open openReservations
 
-	// These are only for a slotPool.
-	hasStrangers bool          // a former home has named holders that this node did not know: see holdings
-	leftHolders  []peers.ID    // holders that have left the mesh, according to holdings
-	shortSince   time.Duration // since when the reported needs exceed the limit; zero if they don't
+	// This is only for a slotPool.
+	shortSince time.Duration // since when the reported needs exceed the limit; zero if they don't
 }
 
 // isOver reports whether nothing in rec matters any more.

@@ -171,44 +171,6 @@ func TestANodeThatJoinsDuringAPartitionLeavesTheOtherSideItsShare(t *testing.T) 
 	}
 }
 
-func TestAHomeThatIsCutOffAsItJoinsLearnsOfTheSlotsOnTheOtherSide(t *testing.T) {
-	l := &quota.Limit{Name: "l", Slots: 40, Hold: quota.HoldAuto, Isolated: 0.5}
-	for neighbor := 1; neighbor < 4; neighbor++ {
-		m := newMesh(t, 5, l)
-		a := ask(l, "client")
-		home := m.home(a)
-		user := (home + 4) % 5
-		side := []int{home, (home + neighbor) % 5}
-		for i := range m.engines {
-			m.members(i, func(j int) quota.MemberState {
-				if (i == home) != (j == home) {
-					return quota.Left
-				}
-				return quota.Alive
-			})
-		}
-		m.run(5 * time.Second)
-		inProgress := 0
-		for m.decided(user, a).Verdict == quota.Allow {
-			inProgress++
-		}
-		m.run(2 * time.Second)
-		m.cut = func(from, to int) bool { return slices.Contains(side, from) != slices.Contains(side, to) }
-		for _, i := range side {
-			m.members(i, func(int) quota.MemberState { return quota.Alive })
-		}
-		for range 40 {
-			if m.decided(home, a).Verdict == quota.Allow {
-				inProgress++
-			}
-			m.run(100 * ms)
-		}
-		if inProgress > 44 {
-			t.Errorf("neighbor %d: %d requests are in progress, and the limit is 40", neighbor, inProgress)
-		}
-	}
-}
-
 func TestAHandoverDuringAPartitionDoesNotRefillTheBurst(t *testing.T) {
 	l := rate("l", 2, 120)
 	m := newMesh(t, 4, l)
@@ -226,40 +188,6 @@ func TestAHandoverDuringAPartitionDoesNotRefillTheBurst(t *testing.T) {
 	admitted += len(m.load(2*time.Second, only((home+3)%4, 500), a))
 	if most := 105 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
 		t.Errorf("%d requests are admitted, and this side's part of the limit allows %d", admitted, most)
-	}
-}
-
-// The restarted node takes the home for failed, while its neighbor still waits for gossip to say so.
-func TestANodeThatRestartsEarlyInAPartitionLearnsOfTheSlotsOnTheOtherSide(t *testing.T) {
-	l := &quota.Limit{Name: "l", Slots: 40, Hold: quota.HoldAuto, Isolated: 0.5}
-	for run := range 4 {
-		offset := run % 2                                                // one node of the side is the next home
-		whileDown := []quota.MemberState{quota.Left, quota.Alive}[run/2] // nobody notices a quick restart
-		m := newMesh(t, 4, l)
-		a := ask(l, "client")
-		home := m.home(a)
-		restarted := (home + 1 + offset) % 4
-		neighbor := (home + 2 - offset) % 4
-		user := (home + 3) % 4
-		m.fill(user, a, 40)
-		m.run(2 * time.Second)
-		side := []int{restarted, neighbor}
-		m.cut = func(from, to int) bool { return slices.Contains(side, from) != slices.Contains(side, to) }
-		view := func(i int, far, ofRestarted quota.MemberState) {
-			m.members(i, func(j int) quota.MemberState {
-				return map[int]quota.MemberState{home: far, user: far, restarted: ofRestarted}[j]
-			})
-		}
-		view(neighbor, quota.Suspect, whileDown)
-		m.run(5 * time.Second)
-		m.incs[restarted]++
-		m.boot(restarted)
-		view(restarted, quota.Failed, quota.Alive)
-		view(neighbor, quota.Suspect, quota.Alive)
-		m.run(4 * time.Second)
-		if got := m.send(restarted, a, 40, 100*ms); got > 4 {
-			t.Errorf("node %d admits %d requests, and all 40 slots are in use", restarted+1, got)
-		}
 	}
 }
 

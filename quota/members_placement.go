@@ -18,13 +18,10 @@ func (members *membership) homeOf(k Key) *peers.Peer {
 	return members.highestRanked(k, func(*peers.Peer) bool { return true })
 }
 
-// successors returns up to n nodes in the order in which they would follow the home of k.
-func (members *membership) successors(k Key, n int) []*peers.Peer {
-	order := make([]*peers.Peer, 0, n+1)
-	for range min(n+1, len(members.Live)) {
-		order = append(order, members.highestRanked(k, func(p *peers.Peer) bool { return !slices.Contains(order, p) }))
-	}
-	return order[1:]
+// nextHomeOf returns the node that would be the home of k without its present home. It may be nil.
+func (members *membership) nextHomeOf(k Key) *peers.Peer {
+	home := members.homeOf(k)
+	return members.highestRanked(k, func(p *peers.Peer) bool { return p != home })
 }
 
 // hasMovedTo reports whether another node may have been the home of k until a moment ago.

@@ -2,7 +2,6 @@ package quota
 
 import (
 	"math"
-	"time"
 
 	"github.com/meshgw/meshgw/quota/peers"
 	"github.com/meshgw/meshgw/quota/wire"
@@ -62,22 +61,6 @@ type formerRecord struct {
 	charged, taken int64
 }
 
-// A slotCount is the number of slots that the sender itself holds. It is the HANDOVER of a concurrency limit.
-type slotCount struct {
-	key   Key
-	limit *Limit
-	seq   int64
-	slots int64
-}
-
-// A slotHolding is the number of slots that a third node last had in use. It is a HOLDING about a concurrency limit.
-type slotHolding struct {
-	slotCount
-	holder  peers.Process
-	age     time.Duration // time since the holder's last report
-	hasLeft bool          // the holder has left the mesh, and finishes its requests
-}
-
 // decodeInquiry returns a ping, a countInquiry or a slotInquiry. It returns nil if the limit has no home here.
 func decodeInquiry(m *wire.Inquiry, limits map[limitID]*Limit) any {
 	switch l := limits[limitID(m.Limit)]; {
@@ -92,7 +75,7 @@ func decodeInquiry(m *wire.Inquiry, limits map[limitID]*Limit) any {
 	}
 }
 
-// decodeHandover returns a pong, a census, a rateCount, a quotaCount or a slotCount. It returns nil if the limit is unknown.
+// decodeHandover returns a pong, a census, a rateCount or a quotaCount. It returns nil for any other message.
 func decodeHandover(m *wire.Handover, limits map[limitID]*Limit) any {
 	l := limits[limitID(m.Limit)]
 	u := usage{
@@ -108,10 +91,8 @@ func decodeHandover(m *wire.Handover, limits map[limitID]*Limit) any {
 		return pong{m.Limit}
 	case m.Key == 0 && m.Seq > 0:
 		return census{int(clamp32(m.Seq))}
-	case l == nil:
+	case l == nil || l.kind() == concurrencyLimit:
 		return nil
-	case l.kind() == concurrencyLimit:
-		return slotCount{u.key, l, m.Seq, int64(m.Missing)}
 	case l.kind() == longQuota:
 		return quotaCount{u}
 	default:
@@ -119,16 +100,14 @@ func decodeHandover(m *wire.Handover, limits map[limitID]*Limit) any {
 	}
 }
 
-// decodeHolding returns a crashNotice, a formerRecord or a slotHolding. It returns nil if the limit has no home here.
+// decodeHolding returns a crashNotice or a formerRecord. It returns nil for any other message.
 func decodeHolding(m *wire.Handover, limits map[limitID]*Limit) any {
 	holder := peers.Process{ID: peers.ID(m.Holder.Node), Incarnation: m.Holder.Incarnation}
 	switch l := limits[limitID(m.Limit)]; {
 	case m.Key == 0 && m.Limit == 0:
 		return crashNotice{holder}
-	case l == nil || l.Local:
+	case l == nil || l.Local || l.kind() == concurrencyLimit:
 		return nil
-	case l.kind() == concurrencyLimit:
-		return slotHolding{slotCount{Key(m.Key), l, m.Seq, int64(m.Missing)}, holder, m.Age, m.HasLeft}
 	default:
 		return formerRecord{Key(m.Key), limitID(m.Limit), holder, m.Seq, int64(math.Round(m.Missing))}
 	}
@@ -185,23 +164,6 @@ func (m formerRecord) to(node peers.ID) pendingHandover {
 		Missing: float64(m.taken),
 		Holder:  headerOf(m.home),
 	}}
-}
-
-func (m slotCount) to(node peers.ID) pendingHandover {
-	return pendingHandover{node, wire.Handover{
-		Key:     uint64(m.key),
-		Limit:   uint64(m.limit.id()),
-		Seq:     m.seq,
-		Missing: float64(m.slots),
-	}}
-}
-
-func (m slotHolding) to(node peers.ID) pendingHandover {
-	h := m.slotCount.to(node)
-	h.Holder = headerOf(m.holder)
-	h.Age = m.age
-	h.HasLeft = m.hasLeft
-	return h
 }
 
 // moveNotice returns the message that tells a node that the count of a key is moving. Gossip can take longer to announce

@@ -2,18 +2,31 @@ package quota
 
 import (
 	"testing"
-	"time"
 
 	"github.com/meshgw/meshgw/quota/peers"
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
+func TestTheMessagesThatOnly0100UsesAreSkipped(t *testing.T) {
+	slots := &Limit{Name: "slots", Slots: 5}
+	e := engineAmong(3)
+	e.Configure(0, []*Limit{slots})
+	for name, m := range map[string]wire.Handover{
+		"the sender's slots":   {Key: 1, Limit: slots.RecordID(), Seq: 2, Missing: 3},
+		"a third node's slots": {Key: 1, Limit: slots.RecordID(), Seq: 2, Missing: 3, Holder: wire.Header{Node: 3}, HasLeft: true},
+	} {
+		err := e.Receive(0, m.Append(wire.Header{Node: 2}.Append(nil)))
+		if s := e.Stats(); err != nil || s.Malformed > 0 || s.Homes > 0 || len(e.Silent()) > 0 {
+			t.Errorf("%s: got the error %v, the silent nodes %v and %+v", name, err, e.Silent(), s)
+		}
+	}
+}
+
 // Nodes of earlier releases tell the meanings of a message apart by these fields.
 func TestEachMeaningOfAHandoverKeepsItsEncoding(t *testing.T) {
 	rate := &Limit{Name: "rate", Rate: 10, Burst: 10}
 	daily := &Limit{Name: "daily", Rate: 0.001, Burst: 100}
-	slots := &Limit{Name: "slots", Slots: 5}
-	limits := map[limitID]*Limit{rate.id(): rate, daily.id(): daily, slots.id(): slots}
+	limits := map[limitID]*Limit{rate.id(): rate, daily.id(): daily}
 	process, header := peers.Process{ID: 6, Incarnation: 7}, wire.Header{Node: 6, Incarnation: 7}
 	for _, tt := range []struct {
 		meaning interface {
@@ -35,14 +48,6 @@ func TestEachMeaningOfAHandoverKeepsItsEncoding(t *testing.T) {
 		{
 			formerRecord{key: 1, limit: daily.id(), home: process, charged: 2, taken: 3},
 			wire.Handover{Key: 1, Limit: daily.RecordID(), Seq: 2, Missing: 3, Holder: header},
-		},
-		{
-			slotCount{key: 1, limit: slots, seq: 2, slots: 3},
-			wire.Handover{Key: 1, Limit: slots.RecordID(), Seq: 2, Missing: 3},
-		},
-		{
-			slotHolding{slotCount{key: 1, limit: slots, seq: 2, slots: 3}, process, time.Second, true},
-			wire.Handover{Key: 1, Limit: slots.RecordID(), Seq: 2, Missing: 3, Holder: header, Age: time.Second, HasLeft: true},
 		},
 	} {
 		if got := tt.meaning.to(1).Handover; got != tt.encoded {

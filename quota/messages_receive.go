@@ -86,7 +86,6 @@ func (e *Engine) receiveReport(now time.Duration, from *peers.Peer, r *wire.Repo
 	k := Key(r.Key)
 	g, recall, ok := e.homes.answer(now, from, r, 0)
 	e.recall(now, recall, k)
-	e.relayReport(from, r)
 	if ok {
 		e.outbox.queueGrant(recipient{from.ID, k}, g)
 		e.offerSlots(now, k, e.homes.members)
@@ -110,9 +109,6 @@ func (e *Engine) receiveHandover(
 		receivePong(now, from, m)
 	case census:
 		e.receiveCensus(now, from, m)
-	case slotCount:
-		e.homes.receiveHolding(now, slotHolding{slotCount: m, holder: from.Process})
-		e.relaySlots(from, m)
 	case tokenHandover:
 		if e.homes.isMisdirected(from, m.common()) {
 			return m
@@ -138,8 +134,6 @@ func (e *Engine) receiveHoldings(now time.Duration, msgs []wire.Message) {
 			}
 		case formerRecord:
 			e.homes.mergeFormerRecord(now, m)
-		case slotHolding:
-			e.homes.receiveHolding(now, m)
 		}
 	}
 }
@@ -156,7 +150,7 @@ func (e *Engine) receiveInquiry(now time.Duration, from *peers.Peer, encoded *wi
 		}
 	case slotInquiry:
 		if e.homes.members.homeOf(m.key) == from {
-			e.answerWithSlots(now, from, m)
+			e.answerWithSlots(now, m)
 		}
 	}
 }

@@ -181,34 +181,6 @@ func TestDrainingNodesKeepTheirSlotsWhenSeveralNodesLeaveTogether(t *testing.T) 
 	}
 }
 
-// Gossip does not tell a new node of the nodes that have left. They may or may not hear of the new node.
-func TestADrainingNodeKeepsItsSlotsWhenANewNodeBecomesTheHome(t *testing.T) {
-	l := slots(8)
-	a := ask(l, "acme")
-	for _, hearsOfJoin := range []bool{false, true} {
-		m, home := meshWithoutHome(t, a, l)
-		draining, other := (home+1)%3, (home+2)%3
-		m.fill(draining, a, 8)
-		m.engines[draining].Retire(m.now)
-		m.run(2 * time.Second)
-		m.cut = func(int, int) bool { return false }
-		m.restartAlone(home)
-		m.engines[home].SetMembers(m.now, []quota.Member{{ID: quota.NodeID(other + 1)}})
-		m.members(other, func(int) quota.MemberState { return quota.Alive })
-		if hearsOfJoin {
-			m.members(draining, func(int) quota.MemberState { return quota.Alive })
-		}
-		if got := m.send(other, a, 100, 200*ms); got != 0 {
-			t.Fatalf("hears of the join: %v; %d slots are given out although the draining node uses all of them", hearsOfJoin, got)
-		}
-		m.cut = func(from, _ int) bool { return from == draining }
-		m.run(2 * time.Second)
-		if got := m.send(other, a, 8, ms); got != 8 {
-			t.Errorf("hears of the join: %v; %d slots are given out after the node has exited, want 8", hearsOfJoin, got)
-		}
-	}
-}
-
 func TestANewHomeDoesNotWaitForANodeThatHasExited(t *testing.T) {
 	l := slots(8)
 	m := newMesh(t, 4, l)

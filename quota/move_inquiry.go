@@ -44,11 +44,10 @@ func (e *Engine) askFormerHome(now time.Duration, k Key, pool *keyPool) (asked b
 	members := e.homes.members
 	former, _ := e.homes.departedHome(now, k)
 	if former == nil || members.WasAlone {
-		next := members.successors(k, 1)
-		if len(next) == 0 {
-			return false
-		}
-		former = next[0]
+		former = members.nextHomeOf(k)
+	}
+	if former == nil {
+		return false
 	}
 	e.inquire(now, former, k, pool)
 	return true

@@ -40,8 +40,8 @@ func (e *Engine) Leave(now time.Duration) {
 	e.outbox.flushedAt = now - coalesceFor
 }
 
-// retire hands over all keys and the slots that this node holds, and then announces that it leaves. The
-// announcement is faster than gossip, so all nodes switch to the new homes at almost the same time.
+// retire hands over all keys, and then announces that this node leaves. The announcement is faster than gossip, so all
+// nodes switch to the new homes at almost the same time.
 func (e *Engine) retire(now time.Duration) {
 	if e.self.HasRetired() {
 		return
@@ -57,10 +57,7 @@ func (e *Engine) retire(now time.Duration) {
 	if e.self.IsLive() {
 		return // there is no other node
 	}
-	e.sendBatch(now, handoverBatch{
-		all:       e.ownSlotCounts(now),
-		farewells: idsOf(slices.Concat(members.Live, members.Draining)),
-	})
+	e.sendBatch(now, handoverBatch{farewells: idsOf(slices.Concat(members.Live, members.Draining))})
 }
 
 func idsOf(nodes []*peers.Peer) (ids []peers.ID) {
@@ -92,10 +89,8 @@ func (hs *homes) useAtStake(now time.Duration, k Key) float64 {
 	pool := hs.byKey[k]
 	_, isUnrecorded := hs.unrecorded[k]
 	switch {
-	case pool == nil || (pool.limit.durable() && !isUnrecorded):
+	case pool == nil || pool.limit.kind() == concurrencyLimit || (pool.limit.durable() && !isUnrecorded):
 		return 0
-	case pool.limit.kind() == concurrencyLimit:
-		return 1
 	default:
 		refilled := pool.limit.Rate * (now - pool.bucket.filledAt).Seconds()
 		return 1 - (pool.bucket.tokens+refilled)/pool.limit.Burst

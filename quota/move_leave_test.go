@@ -90,9 +90,10 @@ func TestUsedUpKeysAreHandedOverBeforeKeysWithLittleUse(t *testing.T) {
 
 func TestANodeThatLeavesWhileItIsCutOffKeepsItsSlotsForTheDrain(t *testing.T) {
 	l := slots(12)
-	for leaving := range 3 { // it is the home, the next home, or neither
+	for offset := range 2 {
 		m := newMesh(t, 3, l)
 		a := ask(l, "acme")
+		leaving := (m.home(a) + 1 + offset) % 3
 		other := (leaving + 1) % 3
 		m.fill(leaving, a, 12)
 		m.run(2 * time.Second)

@@ -79,14 +79,14 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 		to := hs.members.homeOf(k)
 		pool := hs.byKey[k]
 		var more []pendingHandover
-		switch slots, hasSlots := pool.slots(); {
+		switch {
 		case pool == nil:
 		case to == hs.self:
 			if hs.members.WasAlone && !pool.isMoving(now) { // the mesh may know more of the key
 				pool.stepBack()
 			}
-		case hasSlots:
-			more = hs.handOverSlots(now, k, slots, to, m)
+		case pool.limit.kind() == concurrencyLimit: // the new home asks the nodes which slots they use
+			hs.forgetPool(k)
 		default:
 			more = hs.handOverTokens(now, k, pool, to, m)
 		}

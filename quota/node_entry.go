@@ -172,7 +172,7 @@ func (e *entry) spend(cost int64) {
 	e.knownUse += cost
 	switch {
 	case e.slots != nil:
-		e.slots.take(cost, e.lastRequest)
+		e.slots.take(cost)
 	case int64(e.credit) >= cost:
 		e.credit -= int32(cost)
 	default:

@@ -97,10 +97,6 @@ const (
 	maxHandovers      = 1 << 14               // sent per change of the membership
 	maxHandoverIDs    = 1 << 17               // remembered, to recognize repeated handovers
 
-	maxSuccessors = 6 // nodes that are told of the slots that a node uses: see tellSuccessors
-	// successorRefresh is the interval at which the successors get the count again.
-	successorRefresh = 5 * time.Second
-
 	coalesceFor = 2 * time.Millisecond // urgent messages wait this long, to share a datagram
 )
 

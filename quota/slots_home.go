@@ -175,8 +175,8 @@ func (pool slotPool) slotNeeds() (needed, unmet float64) {
 
 // updateSlotsUsedUp decides whether the requests for a key need more slots than there are. Old reports can't show
 // that, because the client may have moved its requests from one node to another. So only the reports count that
-// were sent after the shortage began, and askForSlots has the other holders report again. Slots that were handed over
-// don't count at first, or while the pool learns, because their node is about to report how many of them it needs.
+// were sent after the shortage began, and askForSlots has the other holders report again. The slots of a silent node
+// don't count while the pool learns, because that node may be about to report how many of them it needs.
 func (pool slotPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder, budget float64, mesh *meshState) {
 	if needed, _ := pool.slotNeeds(); needed <= budget {
 		pool.usedUp = false
@@ -193,7 +193,7 @@ func (pool slotPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder,
 		switch holder := &pool.holders[i]; {
 		case holder == reporter, holder.leased && !pool.isOutdated(holder, mesh):
 			confirmed += holder.need()
-		case holder.silent && (pool.phaseAt(now) == learning || now < holder.reportedAt+transitTime):
+		case holder.silent && pool.phaseAt(now) == learning:
 			confirmed -= holder.rate
 		}
 	}
@@ -246,8 +246,6 @@ func (mesh *meshState) keepsSlots(now time.Duration, holder *leaseholder) bool {
 		return false
 	case p.State == peers.Failed:
 		return mesh.peers.KeepsShare(now, p)
-	case mesh.standIn: // this node is only a successor, and would have heard of the failure by now
-		return now <= holder.reportedAt+4*maxSilence
 	default:
 		return now <= holder.reportedAt+mesh.peers.ForgetAfter()
 	}
@@ -259,7 +257,6 @@ func (pool slotPool) releaseSilentSlots(now time.Duration, mesh *meshState) {
 	for i := range pool.holders {
 		switch holder := &pool.holders[i]; {
 		case !holder.silent:
-		case mesh.peers.Get(holder.node) == nil && pool.keepsSlotsOfStranger(now, holder, mesh):
 		case mesh.peers.HasEnded(now, holder.process(), holder.reportedAt):
 			holder.forgetSilence()
 		case undecided:

@@ -21,7 +21,7 @@ func (pool slotPool) updateLearning(now time.Duration, mesh *meshState) {
 		isSilent := holder != nil && holder.silent
 		return (p.State == peers.Alive || waitsForSuspects || isSilent) && pool.awaitsReportOf(p)
 	}
-	isDraining := func(p *peers.Peer) bool { // with slots in use, it would have sent its count lately
+	isDraining := func(p *peers.Peer) bool { // a node that has been quiet for longer has probably exited
 		return waitsForSuspects &&
 			pool.recovery().learningSince < p.HeardAt()+slowReportGap+mesh.period &&
 			pool.awaitsReportOf(p)
@@ -106,7 +106,7 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool slotPool) (asked boo
 }
 
 // answerWithSlots tells the home of a key how many slots this node uses, even if there are none.
-func (e *Engine) answerWithSlots(now time.Duration, from *peers.Peer, q slotInquiry) {
+func (e *Engine) answerWithSlots(now time.Duration, q slotInquiry) {
 	en := e.table.findOrCreate(now, q.key, q.limit, e.homes.members)
 	en.mu.Lock()
 	defer en.mu.Unlock()
@@ -114,16 +114,6 @@ func (e *Engine) answerWithSlots(now time.Duration, from *peers.Peer, q slotInqu
 		en.slots.recalled = en.slots.recalled || q.recall
 		e.reportExactly(en)
 	}
-	e.repeatHoldings(now, from, q.key)
-}
-
-// repeatHoldings sends the holdings of a key again that were just handed over, because they may have been lost. While
-// keys move, a successor sends what it was told too, because the new home may not reach the former home.
-func (e *Engine) repeatHoldings(now time.Duration, to *peers.Peer, k Key) {
-	if pool, ok := e.homes.byKey[k].slots(); ok && to != e.self && !e.homes.members.NoRecentChange(now) {
-		e.outbox.queueHandovers(e.homes.holdings(now, k, pool, to)...)
-	}
-	e.repeatHandovers(to, k)
 }
 
 // reportExactly queues a report that gives back all slots that requests don't need now. en is locked.

@@ -28,11 +28,6 @@ type slotLease struct {
 	exact      bool          // the next report asks for no spare slots, because the home has asked for it
 	recalled   bool          // the home has asked because it is short of slots
 
-	// toldCount is the number of slots in use that tellSuccessors last sent.
-	toldCount int64
-	// toldAt is when toldCount was sent, or when the node began to use slots.
-	toldAt time.Duration
-
 	unanswered unansweredWants
 	reportedTo *peers.Peer // the home that got the last report
 }
@@ -84,10 +79,7 @@ func (s *slotLease) promised() int64 { return max(s.leased, s.usable()) }
 // isInUse reports whether requests are in flight. s is nil for a limit with tokens.
 func (s *slotLease) isInUse() bool { return s != nil && s.used > 0 }
 
-func (s *slotLease) take(cost int64, requestedAt time.Duration) {
-	if s.used == 0 && s.toldCount == 0 {
-		s.toldAt = requestedAt
-	}
+func (s *slotLease) take(cost int64) {
 	s.used += cost
 	s.peak = max(s.peak, s.used)
 }

@@ -120,9 +120,6 @@ func (e *Engine) homeStatus(now time.Duration) []HomeStatus {
 	steps := 0
 	for k, pool := range e.homes.byKey {
 		e.letOthersIn(&steps)
-		if pool.limit.Slots > 0 && e.homes.members.homeOf(k) != e.self {
-			continue // this node is only a successor
-		}
 		s := HomeStatus{Key: k, Limit: pool.limit, Pool: pool.bucket.tokens, Charged: pool.charged}
 		if pool.limit.Slots == 0 {
 			s.Used = pool.used(now)

@@ -49,9 +49,6 @@ type Peer struct {
 // IsLive reports whether the peer is alive or suspect. Only such a node can be a home.
 func (p *Peer) IsLive() bool { return p.State == Alive || p.State == Suspect }
 
-// Refuses reports whether the peer's address refuses connections.
-func (p *Peer) Refuses() bool { return p.refused }
-
 // IsTheProcessThatFailed reports whether the peer has been marked as failed, and is not known to have restarted since.
 func (p *Peer) IsTheProcessThatFailed() bool { return p.hasFailed && p.Incarnation == p.failedAs }
 

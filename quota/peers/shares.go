@@ -2,9 +2,6 @@ package peers
 
 import "time"
 
-// ReclaimAfter returns how long a failed node keeps its share on a side with at least half of the nodes.
-func (s *Set) ReclaimAfter() time.Duration { return s.reclaimAfter }
-
 // ForgetAfter returns how long a failed node keeps its share at most. Only a smaller side waits so long.
 func (s *Set) ForgetAfter() time.Duration { return max(forgetFailed, s.reclaimAfter) }
 

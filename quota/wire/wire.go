@@ -160,11 +160,12 @@ type Handover struct {
 	// refund.
 	Refunded int64
 
-	// With a Holder, this is the message HOLDING: Missing is the number of slots that the holder last reported in use,
-	// Age ago and with Seq. For a long quota, it is the handover of an earlier home.
-	Holder  Header
+	// With a Holder, this is the message HOLDING, which is the handover of an earlier home of a long quota.
+	Holder Header
+
+	// Age and HasLeft belong to the format of HOLDING, but only nodes of 0.10.0 use them.
 	Age     time.Duration
-	HasLeft bool // the holder has left the mesh, and finishes its requests
+	HasLeft bool
 }
 
 // A Header identifies the sender, because gossip does not tell the receiver who sent a

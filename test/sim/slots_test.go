@@ -91,8 +91,15 @@ func (h *slotHolder) admit(held *heldRequest) {
 	}
 }
 
-// toldNodes is how many nodes get the count of a node's slots: the node that keeps the count, and its six successors.
-const toldNodes = 7
+// drainedDuringAChange reports whether the node of an open request was stopping while another node was not serving either.
+// A new home may then not know of the request.
+func (h *slotHolder) drainedDuringAChange(open *heldRequest, until time.Time) bool {
+	return !h.tr.model.always(open.since, until, func(t *truth) bool {
+		others := slices.Delete(slices.Clone(t.nodes), open.node, open.node+1)
+		isChanging := func(s nodeState) bool { return s != nodeServing && s != nodeStopped }
+		return t.nodes[open.node] != nodeStopping || !slices.ContainsFunc(others, isChanging)
+	})
+}
 
 // judgePeriod checks the open requests that were admitted since a time. The table does not cover the slots of which a side
 // has not heard. h.mu is locked.
@@ -104,7 +111,7 @@ func (h *slotHolder) judgePeriod(held *heldRequest, from time.Time) {
 		isCutOff := func(e outageEvent) bool {
 			return !e.after.nodesConnected(held.node, other.node) || e.after.nodes[other.node] == nodePaused
 		}
-		mayBeUnheard := slices.ContainsFunc(bound.events, isCutOff) && (bound.nodes > toldNodes || bound.mayBeUnreported(other.since, other.since))
+		mayBeUnheard := slices.ContainsFunc(bound.events, isCutOff) || h.drainedDuringAChange(other, held.since)
 		if !other.since.Before(from) && !slices.Contains(bound.apart, other.node) && !mayBeUnheard {
 			byNode[other.node]++
 			count++
