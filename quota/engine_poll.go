@@ -27,7 +27,7 @@ func (e *Engine) Poll(now time.Duration, out *Output) (next time.Duration) {
 	e.visitDue(now, members)
 	e.endLingering(now)
 	e.expireEarly(now)
-	e.sendToPeers(now)
+	e.pingQuietNodes(now)
 	e.flush(now, out, members)
 	e.answerOwnReports(now, members)
 	next = e.collectResolved(now, next, out)

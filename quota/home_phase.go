@@ -88,14 +88,14 @@ func (pool *keyPool) enter(next phase) {
 func (pool *keyPool) stepBack() { pool.afterLearning = standingIn }
 
 // limitWithoutHandover ends the learning of a rate limit whose former home has not answered in time. During a
-// partition, the count is then treated as lost. A node that has just joined knows of the partition only from a census.
+// partition, the count is then treated as lost.
 func (hs *homes) limitWithoutHandover(now time.Duration, pool *keyPool) {
 	hasTimedOut := pool.recovering != nil && pool.recovering.learningUntil != 0 && pool.phaseAt(now) != learning
 	if !hasTimedOut || pool.limit.kind() != rateLimit {
 		return
 	}
 	pool.startServing()
-	if hs.peers.KnowsOfPartition(now) {
+	if hs.members.LiveFraction < 1 {
 		pool.assumeLostCount()
 	}
 }

@@ -131,46 +131,6 @@ func TestANodeThatReturnsOnOneSideOfAPartitionAddsNothingToTheLimit(t *testing.T
 	}
 }
 
-func TestANodeThatJoinsDuringAPartitionLeavesTheOtherSideItsShare(t *testing.T) {
-	l := rate("l", 50, 50)
-	m := newMesh(t, 4, l)
-	a := ask(l, "client")
-	newcomer := m.home(a)
-	side := []int{newcomer, m.notHome(a)}
-	m.cut = func(from, to int) bool { return slices.Contains(side, from) != slices.Contains(side, to) }
-	var reached []quota.Member
-	for i := range m.engines {
-		m.members(i, func(j int) quota.MemberState {
-			if m.cut(i, j) {
-				return quota.Failed
-			}
-			return quota.Alive
-		})
-		if !m.cut(i, newcomer) {
-			reached = append(reached, quota.Member{ID: quota.NodeID(i + 1)})
-		}
-	}
-	m.engines[newcomer].SetMembers(m.now, reached)
-	admitted := func() int {
-		m.run(15 * time.Second)
-		return len(m.load(10*time.Second, func(int) float64 { return 100 }, a))
-	}
-	if got := admitted(); got > 550 {
-		t.Errorf("%d requests were admitted in ten seconds, and the limit allows 550", got)
-	}
-	far := quota.Member{ID: quota.NodeID((newcomer+2)%4 + 1), State: quota.Failed}
-	m.engines[newcomer].SetMembers(m.now, append(slices.Clone(reached), far))
-	if got := admitted(); got > 550 {
-		t.Errorf("%d requests were admitted after the new node saw one of two nodes fail, and the limit allows 550", got)
-	}
-	for _, i := range side { // the operator removes the other nodes
-		m.engines[i].SetMembers(m.now, reached)
-	}
-	if got := admitted(); got < 700 {
-		t.Errorf("%d requests were admitted after one side got the whole limit", got)
-	}
-}
-
 func TestAHandoverDuringAPartitionDoesNotRefillTheBurst(t *testing.T) {
 	l := rate("l", 2, 120)
 	m := newMesh(t, 4, l)

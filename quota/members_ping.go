@@ -41,20 +41,9 @@ func (e *Engine) awaitAnswer(now time.Duration, to *peers.Peer, k Key, members *
 	to.NoteReport(now)
 }
 
-// sendToPeers sends the pings and the census that are due.
-func (e *Engine) sendToPeers(now time.Duration) {
+// pingQuietNodes sends the pings of the watch that are due.
+func (e *Engine) pingQuietNodes(now time.Duration) {
 	for _, p := range e.peers.DuePings(now) {
 		e.ping(now, p)
-	}
-	members, readers := e.peers.DueCensus(now)
-	for _, p := range readers {
-		e.outbox.queueHandovers(census{members}.to(p.ID))
-	}
-}
-
-func (e *Engine) receiveCensus(now time.Duration, from *peers.Peer, m census) {
-	from.NoteCensus(now, m.members)
-	if m.members > e.membership.Load().Known {
-		e.refreshMembership(now)
 	}
 }

@@ -17,9 +17,6 @@ type ping struct{ stamp uint64 }
 // A pong returns the stamp of a ping. It is a HANDOVER without a key, which has the stamp in place of a limit.
 type pong struct{ stamp uint64 }
 
-// A census is the number of members that the sender counts. It is a HANDOVER without a key or a limit.
-type census struct{ members int }
-
 // A crashNotice says that a process has ended without leaving. It is a HOLDING without a key or a limit.
 type crashNotice struct{ crashed peers.Process }
 
@@ -75,7 +72,7 @@ func decodeInquiry(m *wire.Inquiry, limits map[limitID]*Limit) any {
 	}
 }
 
-// decodeHandover returns a pong, a census, a rateCount or a quotaCount. It returns nil for any other message.
+// decodeHandover returns a pong, a rateCount or a quotaCount. It returns nil for any other message.
 func decodeHandover(m *wire.Handover, limits map[limitID]*Limit) any {
 	l := limits[limitID(m.Limit)]
 	u := usage{
@@ -89,8 +86,6 @@ func decodeHandover(m *wire.Handover, limits map[limitID]*Limit) any {
 	switch {
 	case m.Key == 0 && m.Limit != 0:
 		return pong{m.Limit}
-	case m.Key == 0 && m.Seq > 0:
-		return census{int(clamp32(m.Seq))}
 	case l == nil || l.kind() == concurrencyLimit:
 		return nil
 	case l.kind() == longQuota:
@@ -135,10 +130,6 @@ func (m ping) encode() wire.Inquiry { return wire.Inquiry{Limit: m.stamp} }
 
 func (m pong) to(node peers.ID) pendingHandover {
 	return pendingHandover{node, wire.Handover{Limit: m.stamp}}
-}
-
-func (m census) to(node peers.ID) pendingHandover {
-	return pendingHandover{node, wire.Handover{Seq: int64(m.members)}}
 }
 
 func (m crashNotice) to(node peers.ID) pendingHandover {

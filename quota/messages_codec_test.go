@@ -12,6 +12,7 @@ func TestTheMessagesThatOnly0100UsesAreSkipped(t *testing.T) {
 	e := engineAmong(3)
 	e.Configure(0, []*Limit{slots})
 	for name, m := range map[string]wire.Handover{
+		"a census":             {Seq: 4},
 		"the sender's slots":   {Key: 1, Limit: slots.RecordID(), Seq: 2, Missing: 3},
 		"a third node's slots": {Key: 1, Limit: slots.RecordID(), Seq: 2, Missing: 3, Holder: wire.Header{Node: 3}, HasLeft: true},
 	} {
@@ -35,7 +36,6 @@ func TestEachMeaningOfAHandoverKeepsItsEncoding(t *testing.T) {
 		encoded wire.Handover
 	}{
 		{pong{stamp: 9}, wire.Handover{Limit: 9}},
-		{census{members: 4}, wire.Handover{Seq: 4}},
 		{crashNotice{process}, wire.Handover{Holder: header}},
 		{
 			rateCount{usage{key: 1, limit: rate, seq: 2, missing: 3.5, isPartial: true}},

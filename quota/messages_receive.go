@@ -107,8 +107,6 @@ func (e *Engine) receiveHandover(
 	switch m := decodeHandover(encoded, e.homes.limits).(type) {
 	case pong:
 		receivePong(now, from, m)
-	case census:
-		e.receiveCensus(now, from, m)
 	case tokenHandover:
 		if e.homes.isMisdirected(from, m.common()) {
 			return m

@@ -13,7 +13,6 @@
 //	shares     which failed nodes still count when a limit is divided
 //	silence    nodes that stop answering, pings, and the watch of a busy home
 //	crashes    which nodes are told of a crash, and what they do with the news
-//	census     how a node that joins during a partition learns the size of the mesh
 //	calls      whether a node answers calls, and the answers that it got
 //	roundtrip  measured round trips
 //	timers     the durations, including the few that package quota shares

@@ -43,7 +43,6 @@ type Peer struct {
 
 	silence
 	calls
-	census census // the last that it has sent
 }
 
 // IsLive reports whether the peer is alive or suspect. Only such a node can be a home.

@@ -15,7 +15,6 @@ type Set struct {
 	view         View // the latest
 	refreshedAt  time.Duration
 	watch        watch
-	nextCensus   time.Duration
 }
 
 // NewSet returns a set that has only this node. reclaimAfter is as in quota.Config.

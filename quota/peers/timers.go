@@ -24,9 +24,6 @@ const (
 	pingAfter = 400 * time.Millisecond // a busy home pings a node that has been quiet for so long
 	busyPause = time.Second            // a home that has said that it is busy gets no calls for so long
 
-	censusInterval = 500 * time.Millisecond
-	censusTTL      = 3 * time.Second
-
 	forgetFailed = 10 * time.Minute // how long a failed node counts as a member on a side with less than half of the nodes
 	forgetDead   = time.Minute      // how long it counts there if its address refuses connections: see countKnown
 	restartTime  = 2 * time.Minute  // how long a node that has left may be about to return: see findRestarting

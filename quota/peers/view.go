@@ -30,7 +30,6 @@ type View struct {
 
 	// selfIndex is the index of this node in Live, or -1.
 	selfIndex  int
-	counted    int   // Known, without the census of other nodes
 	hasFailed  bool  // a node is listed as failed, even if it no longer counts
 	restarting *Peer // see findRestarting; nil while all nodes can be reached
 }
@@ -50,8 +49,7 @@ func (s *Set) Refresh(now time.Duration) View {
 	last := &s.view
 	v := s.listNodes(now)
 	s.reclaimShares(now, &v)
-	v.counted = s.countKnown(now, &v)
-	v.Known = max(v.counted, s.largestCensus(now))
+	v.Known = s.countKnown(now, &v)
 	s.divide(now, &v)
 	changed := Differences(v.Live, last.Live)
 	v.noteChanges(now, last, changed)
