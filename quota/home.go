@@ -34,8 +34,7 @@ type homes struct {
 
 	received recentHandovers
 	// handoverSeq is the sequence number of the last handover that was sent for a rate limit.
-	handoverSeq     int64
-	countsLostUntil time.Duration // see limitAfterOwnCrash
+	handoverSeq int64
 
 	// poolSearch and recordSearch size the scans of evictIdle and pruneRecords.
 	poolSearch, recordSearch search
@@ -133,7 +132,6 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 	if !mesh.standIn {
 		hs.takeOver(now, key, pool)
 	}
-	hs.limitAfterOwnCrash(now, pool)
 	hs.limitWithoutHandover(now, pool)
 	return pool
 }

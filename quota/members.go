@@ -44,11 +44,9 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 	defer e.loopMu.Unlock()
 	now -= e.epoch
 	e.spansRegions = namesSeveralRegions(members)
-	changes := e.peers.Update(now, all)
-	e.tellOfOwnCrashes(now, &changes)
+	crashed := e.peers.Update(now, all)
 	e.refreshMembership(now)
-	e.informRestarted(now, changes.Restarted)
-	e.announceCrashes(changes.Crashed)
+	e.announceCrashes(crashed)
 	e.receiveEarly(now)
 }
 
@@ -89,9 +87,6 @@ func (e *Engine) refreshMembership(now time.Duration) {
 	if !slices.Equal(members.Live, last.Live) {
 		e.beginMove(last)
 		e.redirectWaiters(last, members)
-		if members.LastFailureAt == now {
-			e.reportLostCounts(now, func(k Key) bool { return last.homeOf(k) != members.homeOf(k) })
-		}
 	}
 	if members.Retired && last.Retired { // a node that has just joined has missed the farewell
 		e.sendBatch(now, handoverBatch{farewells: idsOf(peers.Differences(members.Live, last.Live))})

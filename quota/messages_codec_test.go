@@ -13,6 +13,7 @@ func TestTheMessagesThatOnly0100UsesAreSkipped(t *testing.T) {
 	e.Configure(0, []*Limit{slots})
 	for name, m := range map[string]wire.Handover{
 		"a census":             {Seq: 4},
+		"this node's crash":    {Holder: wire.Header{Node: 1}},
 		"the sender's slots":   {Key: 1, Limit: slots.RecordID(), Seq: 2, Missing: 3},
 		"a third node's slots": {Key: 1, Limit: slots.RecordID(), Seq: 2, Missing: 3, Holder: wire.Header{Node: 3}, HasLeft: true},
 	} {

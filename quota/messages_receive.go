@@ -127,9 +127,7 @@ func (e *Engine) receiveHoldings(now time.Duration, msgs []wire.Message) {
 		}
 		switch m := decodeHolding(&msgs[i].Handover, e.homes.limits).(type) {
 		case crashNotice:
-			if e.peers.NoteCrash(m.crashed) {
-				e.homes.noteOwnCrash(now)
-			}
+			e.peers.NoteCrash(m.crashed)
 		case formerRecord:
 			e.homes.mergeFormerRecord(now, m)
 		}

@@ -175,19 +175,6 @@ func TestABurstIsNotRefilledWhenACrashedRegionReturns(t *testing.T) {
 	}
 }
 
-// A service manager restarts a crashed process before any other node has noticed the crash.
-func TestABurstIsNotRefilledWhenTheHomeIsBackAtOnce(t *testing.T) {
-	l := rate("l", 1, 60)
-	a := ask(l, "acme")
-	m := newMesh(t, 3, l)
-	m.placeInRegions()
-	m.spend(m.notHome(a), a)
-	m.joinGradually(m.home(a))
-	if got := m.send(m.notHome(a), a, 60, 20*ms); got < 7 || got > 9 {
-		t.Errorf("%d requests were admitted after the crash, want 7 and those that have refilled since", got)
-	}
-}
-
 func TestAnUnusedBurstIsKeptWhenTheHomeRestartsInGoodOrder(t *testing.T) {
 	l := rate("l", 1, 60)
 	a := ask(l, "acme")
@@ -197,24 +184,6 @@ func TestAnUnusedBurstIsKeptWhenTheHomeRestartsInGoodOrder(t *testing.T) {
 	m.joinGradually(m.home(a))
 	if got := m.send(m.notHome(a), a, 48, 20*ms); got != 48 {
 		t.Errorf("%d of 48 requests were admitted", got)
-	}
-}
-
-// The crashed node returns at once with an empty disk, and thus under a new ID.
-func TestABurstIsNotRefilledWhenACrashedNodeIsReplacedAtOnce(t *testing.T) {
-	const crashed, replacement = 2, 3
-	l := rate("l", 1, 60)
-	for k := range 40 {
-		m := newMesh(t, 4, l)
-		a := ask(l, strconv.Itoa(k))
-		m.leaveOut(replacement)
-		m.run(4 * time.Second)
-		m.spend(0, a)
-		m.restartAlone(replacement)
-		m.leaveOut(crashed)
-		if got := m.send(0, a, 60, 20*ms); got > 9 {
-			t.Errorf("key %d: %d requests are admitted after the crash, want at most 7 and the refill", k, got)
-		}
 	}
 }
 
@@ -249,44 +218,5 @@ func TestARemovedNodeLosesItsSlotsAfterTheKeyHasMoved(t *testing.T) {
 			t.Errorf("%d slots are free after the removal of node %d, want 8", got, removed)
 		}
 		m, _ = meshWithoutHome(t, a, l)
-	}
-}
-
-func TestAUsedUpBurstIsNotRefilledIfItsClientPausesDuringTheTakeover(t *testing.T) {
-	l := rate("l", 0.5, 30)
-	for name, used := range map[string]int{"used up": 30, "hardly used": 3} {
-		t.Run(name, func(t *testing.T) {
-			m := newMesh(t, 3, l)
-			a := ask(l, "acme")
-			home := m.home(a)
-			m.send(m.notHome(a), a, used, 20*ms)
-			m.cut = func(from, to int) bool { return from == home || to == home }
-			m.setState(home, quota.Failed)
-			m.run(5 * time.Second)
-			admitted := m.spend((home+2)%3, a)
-			unused := int(l.Burst) - used
-			if admitted > unused+7 || admitted < unused*3/4 {
-				t.Errorf("%d more requests are admitted, although %d tokens were left", admitted, unused)
-			}
-		})
-	}
-}
-
-func TestAUsedUpBurstIsNotRefilledIfItsClientPausesWhileTheHomeCrashesAndRestarts(t *testing.T) {
-	l := rate("l", 0.5, 30)
-	for seed := range uint64(30) {
-		m := newMesh(t, 3, l)
-		m.rng = newRand(seed)
-		m.placeInRegions()
-		a := ask(l, strconv.FormatUint(seed, 10))
-		home := m.home(a)
-		m.send((home+1+int(seed%2))%3, a, 30, 20*ms)
-		deafUntil := m.now + time.Duration(seed%3)*500*ms // a starting node drops the datagrams of unknown nodes
-		m.cut = func(_, to int) bool { return to == home && m.now < deafUntil }
-		m.joinGradually(home)
-		m.run(5 * time.Second)
-		if got := m.spend(home, a); got > 8 {
-			t.Errorf("seed %d: %d more requests are admitted, want at most 8", seed, got)
-		}
 	}
 }

@@ -105,7 +105,6 @@ func (e *Engine) isPremature(now time.Duration, from *peers.Peer, m usage) bool 
 func (m rateCount) receive(now time.Duration, hs *homes, from *peers.Peer) {
 	if pool := hs.poolForHandover(now, m.key, m.limit); pool != nil {
 		hs.chargeHandover(now, pool, from, m)
-		hs.limitAfterOwnCrash(now, pool)
 	}
 }
 

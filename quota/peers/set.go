@@ -70,19 +70,11 @@ type Member struct {
 	RTT     time.Duration
 }
 
-// Changes lists the crashes and restarts that a new member list has revealed.
-type Changes struct {
-	Crashed      []*Peer   // they were live, and their addresses now refuse connections
-	Restarted    []*Peer   // they have a new process, although they still counted as alive
-	LostCounts   []Process // former processes of nodes that are back, and may not get handovers of all their counts
-	Replacements []ID      // new nodes that may replace a crashed node: see noteReplacement
-}
-
 // Update replaces the members. This node always remains a member. Call Refresh afterwards.
-func (s *Set) Update(now time.Duration, members []Member) (c Changes) {
+// It returns the nodes that were live, and whose addresses now refuse connections.
+func (s *Set) Update(now time.Duration, members []Member) (crashed []*Peer) {
 	missing := maps.Clone(s.byID)
 	delete(missing, s.Self.ID)
-	var added []*Peer
 	for _, m := range members {
 		delete(missing, m.ID)
 		if m.ID == s.Self.ID {
@@ -91,18 +83,18 @@ func (s *Set) Update(now time.Duration, members []Member) (c Changes) {
 		p := s.byID[m.ID]
 		if p == nil {
 			p = s.add(now, m)
-			added = append(added, p)
-		} else if p.Incarnation < m.Incarnation && s.mayHaveLostCounts(now, p) {
-			c.LostCounts = append(c.LostCounts, p.Process)
 		}
-		p.update(now, m, &c)
+		wasLive := p.IsLive()
+		p.update(now, m)
+		if wasLive && p.State == Failed && p.refused {
+			crashed = append(crashed, p)
+		}
 	}
 	for id, p := range missing {
-		s.noteReplacement(now, p, added, &c)
 		p.State = Left
 		delete(s.byID, id)
 	}
-	return c
+	return crashed
 }
 
 // add adds a peer without an incarnation, which update then sets.
@@ -115,19 +107,13 @@ func (s *Set) add(now time.Duration, m Member) *Peer {
 	return p
 }
 
-func (p *Peer) update(now time.Duration, m Member, c *Changes) {
+func (p *Peer) update(now time.Duration, m Member) {
 	if p.Incarnation != m.Incarnation {
-		if p.IsLive() {
-			c.Restarted = append(c.Restarted, p)
-		}
 		p.restart(m.Incarnation)
 	}
 	p.refused = m.Refused
 	if p.retired {
 		m.State = Left // gossip may not know yet
-	}
-	if p.IsLive() && m.State == Failed && m.Refused {
-		c.Crashed = append(c.Crashed, p)
 	}
 	p.setState(now, m.State)
 	p.hasFailed = p.State == Failed || (p.hasFailed && p.State != Left)

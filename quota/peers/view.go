@@ -149,11 +149,6 @@ func (v *View) NoRecentChange(now time.Duration) bool {
 	return v.Known == 1 || now-v.LastChangeAt >= SettleTime
 }
 
-// HasJustJoined reports whether this node was alone before the recent changes.
-func (v *View) HasJustJoined(now time.Duration) bool {
-	return v.WasAlone && !v.NoRecentChange(now)
-}
-
 // NoRecentFailure is NoRecentChange, except that nodes which joined or left do not count:
 // keys that move because of them are handed over.
 func (v *View) NoRecentFailure(now time.Duration) bool {
