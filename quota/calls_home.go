@@ -76,8 +76,8 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 func (hs *homes) poolOfCall(now time.Duration, call *wire.Call) (*keyPool, meshState) {
 	key := Key(call.Key)
 	l := hs.limits[limitID(call.Limit)]
-	mesh := hs.meshState(now, key)
-	if l == nil || mesh.standIn {
+	mesh := hs.meshState(now)
+	if l == nil || !hs.isHome(key) {
 		return nil, mesh
 	}
 	if l.Local || l.kind() == concurrencyLimit {

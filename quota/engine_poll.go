@@ -153,11 +153,8 @@ func (e *Engine) sendReports(
 func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *entry, members *membership) {
 	en.mu.Lock()
 	en.reportQueued = false
-	to := members.reachableHome(en.key, now)
-	if !en.mayUseStandIn(now, members) {
-		to = members.homeOf(en.key)
-	}
-	if en.evicted || to == nil {
+	to := members.homeOf(en.key)
+	if en.evicted {
 		en.mu.Unlock()
 		return
 	}
@@ -183,7 +180,7 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	}
 	en.mu.Unlock()
 	if to != e.self {
-		e.awaitAnswer(now, to, Key(r.Key), members)
+		to.NoteReport(now)
 		e.outbox.write(out, h, to.ID, r.Append)
 		return
 	}

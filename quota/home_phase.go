@@ -6,9 +6,9 @@ import "time"
 type phase uint8
 
 const (
-	// standingIn is the phase of a pool that has to take over its key before it serves as the home. It answers for a home
-	// that is unreachable, or keeps counts in case the key moves here. Its handover is partial.
-	standingIn phase = iota
+	// inactive is the phase of a pool that has to take over its key before it serves as the home. It is new, or its
+	// key has moved away and may return. Its handover is partial.
+	inactive phase = iota
 	// learning is the phase of a new home that waits to hear what is in use. It leases nothing new, and holds calls.
 	learning
 	// serving is the phase of a pool that has the count of its key. During an orderly change, only such a pool gives
@@ -41,7 +41,7 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 	if !members.hasMovedTo(hs.self, k, now) {
 		return
 	}
-	if !members.NoRecentFailure(now) { // the pool may have begun earlier, as a stand-in
+	if !members.NoRecentFailure(now) { // the pool may be older than the failure
 		pool.followsFailure = true
 	}
 	if pool.limit.kind() == concurrencyLimit || (members.WasAlone && members.ChangesInOrder(now)) {
@@ -71,7 +71,7 @@ func (pool *keyPool) startServing() { pool.enter(serving) }
 // markHandedOver is called when the count of a long quota is sent to its new home. The pool stays, because its last
 // record may not have been published yet.
 func (pool *keyPool) markHandedOver() {
-	pool.enter(standingIn)
+	pool.enter(inactive)
 	pool.hasOwnUse = false
 }
 
@@ -85,7 +85,7 @@ func (pool *keyPool) enter(next phase) {
 
 // stepBack makes a pool take over its key again before it next serves it, because other nodes may know more of the key.
 // Any learning continues until its deadline.
-func (pool *keyPool) stepBack() { pool.afterLearning = standingIn }
+func (pool *keyPool) stepBack() { pool.afterLearning = inactive }
 
 // limitWithoutHandover ends the learning of a rate limit whose former home has not answered in time. During a
 // partition, the count is then treated as lost.

@@ -40,11 +40,9 @@ type recovery struct {
 	nextInquiry    time.Duration // no other nodes are asked about the key before then
 	oldLeasesUntil time.Duration // until then, leases from the former home may be in use
 	handoversUntil time.Duration // see isMoving
-	assumedUsed    float64       // tokens that a stand-in has left out of its new pool: see dropAssumedUse
 
 	// Some nodes are silent, unreachable or returning.
 	silentRate  float64 // sum of rates of leases that expired without being released
-	adoptedRate float64 // leased by another home that may still be serving the key
 	healingRate float64 // leased by the other side of a partition that has just healed
 	othersPart  float64 // the part of a rate limit's burst that belongs to the other sides of a partition
 	reserved    float64 // tokens of a long quota that those sides may use
@@ -67,7 +65,6 @@ type recovery struct {
 // isOver reports whether nothing in rec matters any more.
 func (rec *recovery) isOver(now time.Duration) bool {
 	return now >= max(rec.oldLeasesUntil, rec.handoversUntil, rec.learningUntil, rec.nextInquiry) &&
-		rec.adoptedRate == 0 &&
 		rec.healingRate == 0 &&
 		rec.reserved == 0 &&
 		rec.localShare == 1 &&
@@ -127,32 +124,16 @@ func (holder *leaseholder) setWaiting(amount float64) {
 // the burst, and leases that nodes report are continued.
 func newKeyPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *keyPool {
 	pool := fullKeyPool(now, l)
-	if claim > 0 || mesh.standIn || !mesh.noRecentFailure {
+	if claim > 0 || !mesh.noRecentFailure {
 		pool.startRecovery().oldLeasesUntil = now + leaseTTL
 		// Nodes may admit their initial tokens without an answer.
 		pool.bucket.tokens = initialBurst * l.Burst / float64(mesh.known)
 		// The other home may have given out the whole burst, and may still run.
-		if mesh.standIn || mesh.liveFraction < 1 {
+		if mesh.liveFraction < 1 {
 			pool.bucket.tokens = min(pool.bucket.tokens, l.mostGuessed(mesh.known))
 		}
 	}
-	if mesh.standIn && mesh.liveFraction == 1 {
-		pool.startRecovery().assumedUsed = l.Burst - pool.bucket.tokens
-	}
 	return pool
-}
-
-// dropAssumedUse fills a pool that has just begun as a stand-in, when it turns out that the home has left in good order.
-// A report has then only overtaken the home's farewell, and the handover says what was really used.
-func (pool *keyPool) dropAssumedUse(now time.Duration) {
-	rec := pool.recovering
-	if rec == nil || rec.assumedUsed <= 0 || now >= rec.oldLeasesUntil {
-		return
-	}
-	pool.bucket.tokens = min(pool.bucket.tokens+rec.assumedUsed, pool.capacity())
-	pool.usedUp = false
-	rec.assumedUsed = 0
-	rec.oldLeasesUntil = 0
 }
 
 // fullKeyPool returns a full pool without leases.
@@ -306,7 +287,6 @@ func (pool *keyPool) rescale(now time.Duration, to *Limit, mesh *meshState) {
 	pool.bucket.tokens = kept - leased
 	pool.auditBucket.tokens = max(0, pool.auditBucket.tokens+change)
 	if pool.recovering != nil {
-		pool.recovering.adoptedRate *= rate
 		pool.recovering.healingRate *= rate
 		pool.recovering.reserved = max(0, rec.reserved+change*(1-rec.localShare))
 	}

@@ -20,7 +20,10 @@ func (hs *homes) answer(
 		hs.unknownLimits++
 		return wire.Grant{}, 0, false
 	}
-	mesh := hs.meshState(now, Key(r.Key))
+	if !hs.isHome(Key(r.Key)) {
+		return wire.Grant{}, 0, false // a second home would give out the same tokens or slots again
+	}
+	mesh := hs.meshState(now)
 	if l.kind() == concurrencyLimit {
 		return hs.answerSlotReport(now, from, l, r, &mesh)
 	}
@@ -36,12 +39,6 @@ func (hs *homes) answerTokenReport(
 	r *wire.Report,
 	mesh *meshState,
 ) (g wire.Grant, recall peers.ID, ok bool) {
-	if mesh.standIn && mesh.changesInOrder {
-		return wire.Grant{}, 0, false // a second home would give out the same tokens again
-	}
-	if mesh.standIn && l.durable() {
-		return wire.Grant{}, 0, false // the sender will repeat the report to the home, and both would charge it
-	}
 	key := Key(r.Key)
 	pool := hs.poolOf(now, key, l, inheritedLease(r), mesh)
 	if pool == nil {
@@ -57,7 +54,7 @@ func (hs *homes) answerTokenReport(
 		!r.Starving &&
 		initialTokens(l, mesh.known) >= minInitialTokens
 	grantsNothing := g.Tokens < 1 && g.Rate == 0 && !g.Released
-	if (mesh.standIn || keepsInitialTokens) && grantsNothing {
+	if keepsInitialTokens && grantsNothing {
 		ok = false // the key may have tokens; without an answer, the node goes by what it last had
 	}
 	return g, recall, ok
@@ -156,12 +153,6 @@ func (pool *keyPool) acceptReport(
 		}
 		pool.updateSums()
 	}
-	mayHaveOtherHome := mesh.standIn || mesh.maybePartition
-	if mayHaveOtherHome && inheritedLease(r) > 0 && !holder.leased {
-		pool.startRecovery().adoptedRate += r.Claim
-	} else if !mayHaveOtherHome && pool.recovering != nil {
-		pool.recovering.adoptedRate = 0
-	}
 	budget = pool.budget(mesh)
 	pool.fillPool(now, budget)
 	return holder, budget
@@ -188,9 +179,6 @@ func inheritedLease(r *wire.Report) float64 {
 // adoptLease continues a lease that a former home granted. Usage up to now was charged
 // there.
 func (pool *keyPool) adoptLease(now time.Duration, holder *leaseholder, r *wire.Report) {
-	if pool.recovering != nil { // an orderly handover would not include this use
-		pool.recovering.assumedUsed -= float64(max(0, r.Count-max(holder.charged, r.Base)))
-	}
 	holder.charged = max(holder.charged, r.Count)
 	holder.tokens = 0
 	holder.rate = r.Claim

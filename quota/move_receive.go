@@ -135,7 +135,7 @@ func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from *peers.Pe
 		return
 	}
 	pool.noteMove(now)
-	mesh := hs.meshState(now, m.key)
+	mesh := hs.meshState(now)
 	if !mesh.noRecentFailure || mesh.liveFraction < 1 { // the key may move again as further nodes return
 		pool.followsFailure = true
 	}
@@ -158,8 +158,7 @@ func (m quotaCount) receive(now time.Duration, hs *homes, from *peers.Peer) {
 	taken := math.Round(m.missing)
 	pool := hs.byKey[m.key]
 	if home := hs.members.homeOf(m.key); home == hs.self || home == from { // the sender's farewell follows
-		mesh := hs.meshState(now, m.key)
-		mesh.standIn = false
+		mesh := hs.meshState(now)
 		pool = hs.poolOf(now, m.key, m.limit, 0, &mesh)
 	}
 	if pool == nil {

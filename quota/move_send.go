@@ -144,8 +144,7 @@ func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peers.Peer) (all
 // giveUp returns the handover of a rate limit's pool, and deletes the pool. The pool of a long quota stays:
 // see markHandedOver.
 func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) usage {
-	mesh := hs.meshState(now, k)
-	mesh.standIn = false // it was the home until now, and the pool was filled accordingly
+	mesh := hs.meshState(now)
 	pool.fillPool(now, pool.budget(&mesh))
 	handover := usage{key: k, limit: pool.limit, isPartial: pool.phaseAt(now) != serving}
 	if pool.limit.durable() {

@@ -15,7 +15,7 @@ func (e *Engine) offerSlots(now time.Duration, k Key, members *membership) {
 	if !ok || pool.phaseAt(now) == learning || now < pool.recovery().oldLeasesUntil {
 		return
 	}
-	mesh := e.homes.meshState(now, k)
+	mesh := e.homes.meshState(now)
 	for {
 		node, g := pool.nextOffer(k, &mesh, now-idlePeriods*members.period)
 		if node == 0 {

@@ -153,8 +153,7 @@ func TestALoweredLimitAppliesToATenantThatKeepsAllSlotsBusy(t *testing.T) {
 	}
 }
 
-// The node with the lease hears late that the home has left. Meanwhile it tells the new home, as a successor, that it
-// uses no slots.
+// The node with the lease hears late that the home has left.
 func TestANewHomeWaitsForANodeWithAnUnusedLease(t *testing.T) {
 	l := slots(4)
 	a := ask(l, "acme")
