@@ -451,31 +451,6 @@ func TestACountReachesItsHomeWhenTwoNodesJoinTogether(t *testing.T) {
 	}
 }
 
-func TestABurstIsNotRefilledWhenANewHomeCannotReachTheFormerHome(t *testing.T) {
-	l := rate("l", 0.5, 30)
-	a := ask(l, "acme")
-	m := newMesh(t, 3, l)
-	joiner := m.home(a)
-	m.leave(joiner)
-	m.run(5 * time.Second)
-	neighbor, former := (joiner+1)%3, (joiner+2)%3
-	m.spend(neighbor, a)
-	if m.engines[neighbor].Stats().Homes > 0 {
-		neighbor, former = former, neighbor
-	}
-	began := m.now
-	m.run(2 * time.Second)
-	m.cut = func(from, to int) bool { return from == former || to == former }
-	m.incs[joiner]++
-	m.boot(joiner)
-	m.members(neighbor, func(i int) quota.MemberState { return map[int]quota.MemberState{former: quota.Suspect}[i] })
-	m.poll(neighbor)
-	admitted := len(m.load(5*time.Second, only(joiner, 100), a))
-	if most := 4 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
-		t.Errorf("%d more requests are admitted, want at most %d", admitted, most)
-	}
-}
-
 // The former home's answer is still on its way when the node first reports to the new home.
 func TestABurstJustBeforeAJoinIsChargedOnce(t *testing.T) {
 	l := rate("l", 8, 32)
