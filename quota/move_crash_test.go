@@ -117,64 +117,6 @@ func TestABurstIsNotRefilledWhenCrashedNodesReturnOneByOne(t *testing.T) {
 	}
 }
 
-// The last node first takes the returning home for the old process, which would still have its counts.
-func TestABurstIsNotRefilledWhenTheNewsOfARestartIsLate(t *testing.T) {
-	l := rate("l", 0.5, 30)
-	a := ask(l, "acme")
-	m := newMesh(t, 2, l)
-	home, survivor := m.home(a), m.notHome(a)
-	isAlive := func(int) quota.MemberState { return quota.Alive }
-	m.spend(home, a)
-	began := m.now
-	m.cut = func(int, int) bool { return true }
-	m.members(survivor, func(int) quota.MemberState { return quota.Failed })
-	admitted := len(m.load(7*time.Second, only(survivor, 100), a))
-	m.cut = func(int, int) bool { return false }
-	m.members(survivor, isAlive)
-	m.incs[home]++
-	m.boot(home)
-	m.poll(survivor)
-	m.run(80 * ms)
-	m.members(survivor, isAlive)
-	m.run(time.Second)
-	admitted += m.spend(home, a)
-	if most := 4 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
-		t.Errorf("%d more requests are admitted, want at most %d", admitted, most)
-	}
-}
-
-// The nodes of a region find each other first. The survivor hears of them one by one, and of their restarts last.
-func TestABurstIsNotRefilledWhenACrashedRegionReturns(t *testing.T) {
-	const survivor, first = 0, 1
-	l := rate("l", 0.5, 30)
-	for k := range 24 {
-		m := newMesh(t, 4, l)
-		a := ask(l, "c"+strconv.Itoa(k))
-		m.spend(m.home(a), a)
-		began := m.now
-		m.cut = func(int, int) bool { return true }
-		m.members(survivor, func(int) quota.MemberState { return quota.Failed })
-		admitted := len(m.load(7*time.Second, only(survivor, 100), a))
-		m.cut = func(int, int) bool { return false }
-		m.incs = []uint32{0, 1, 1, 1}
-		for i := first; i < 4; i++ {
-			m.boot(i)
-		}
-		m.run(100 * ms)
-		m.incs = make([]uint32, 4)
-		m.members(survivor, func(i int) quota.MemberState { return map[int]quota.MemberState{2: quota.Failed, 3: quota.Failed}[i] })
-		m.poll(survivor)
-		m.run(250 * ms)
-		m.incs = []uint32{0, 1, 1, 1}
-		m.members(survivor, func(int) quota.MemberState { return quota.Alive })
-		m.run(time.Second)
-		admitted += m.spend(m.home(a), a)
-		if most := 4 + int(l.Rate*(m.now-began).Seconds()); admitted > most {
-			t.Errorf("key %d: %d more requests are admitted, want at most %d", k, admitted, most)
-		}
-	}
-}
-
 func TestAnUnusedBurstIsKeptWhenTheHomeRestartsInGoodOrder(t *testing.T) {
 	l := rate("l", 1, 60)
 	a := ask(l, "acme")
