@@ -53,6 +53,8 @@ type process struct {
 	isPushDue bool
 	fetchedAt time.Duration // no record of another node arrives earlier
 	waiting   map[quota.Ticket]func(allowed bool)
+
+	lastResolved quota.Decision // of the last request that has waited
 }
 
 type event struct {
@@ -172,6 +174,7 @@ func (c *cluster) poll(p *process) {
 	for _, r := range c.out.Resolved {
 		done := p.waiting[r.Ticket]
 		delete(p.waiting, r.Ticket)
+		p.lastResolved = r.Decision
 		c.after(0, func() { done(r.Decision.Verdict == quota.Allow) })
 	}
 	c.pushDueRecords(p)

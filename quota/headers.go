@@ -61,7 +61,8 @@ func (d *Decision) AppendRateLimit(b []byte) []byte {
 // IsMonthUsedUp reports whether a monthly quota has denied the request, and will do so until it starts again.
 func (d *Decision) IsMonthUsedUp() bool {
 	isMonthly := d.Limit != nil && d.Limit.Monthly
-	return isMonthly && d.Verdict == Deny && d.RetryAfter >= d.Reset
+	isShort := max(d.engineRetry, d.RetryAfter) <= refundRetry // such a wait can reach the end of the month too
+	return isMonthly && d.Verdict == Deny && d.RetryAfter >= d.Reset && !isShort
 }
 
 // ResetSeconds is Reset in whole seconds, rounded up.

@@ -28,6 +28,8 @@ func (f *fakeLedger) Used(k quota.Key) (int64, bool) {
 	return used, ok
 }
 
+func (f *fakeLedger) LatestUse(k quota.Key) int64 { return f.used[k] }
+
 func (f *fakeLedger) LimitOf(k quota.Key, l *quota.Limit) *quota.Limit {
 	if raised := f.cluster.raised[k]; raised != nil {
 		return raised

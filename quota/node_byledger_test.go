@@ -35,6 +35,8 @@ func (n *loneNode) wallTime() time.Time { return time.Unix(1e9, 0).Add(n.now) }
 
 func (n *loneNode) Used(quota.Key) (int64, bool) { return n.settled, n.settled > 0 }
 
+func (n *loneNode) LatestUse(quota.Key) int64 { return n.settled + int64(len(n.settlesAt)) }
+
 func (n *loneNode) LimitOf(_ quota.Key, l *quota.Limit) *quota.Limit {
 	if n.raised != nil {
 		return n.raised

@@ -150,9 +150,16 @@ func (e *entry) makeReport(now time.Duration, homeNode *peers.Peer) wire.Report 
 	e.demand.estimate(now)
 	e.releaseDue = e.releaseDue && !e.isQueue() // the home has asked for a report while only waiting requests are left
 	e.releaseDue = e.releaseDue && !e.slots.isInUse()
+	base := e.charged
+	if e.leavesUseToLedger(now, homeNode) {
+		base = e.admitted
+	}
 	next := max(e.seq+1, sequenceAt(now))
 	if !e.isLeased && e.seq == e.ackSeq {
 		e.ackSeq = next - 1 // no report is unanswered: homeUnreachable counts from this one
+		if e.limit.Monthly {
+			e.homeNode = homeNode // leavesUseToLedger can then tell that the key has moved, even before the first lease
+		}
 	}
 	e.seq = next
 	waiting := e.waitingCost()
@@ -161,7 +168,7 @@ func (e *entry) makeReport(now time.Duration, homeNode *peers.Peer) wire.Report 
 		Limit:    uint64(e.limit.id()),
 		Seq:      e.seq,
 		Count:    e.admitted,
-		Base:     e.charged,
+		Base:     base,
 		Demand:   float64(e.demand.rate),
 		Want:     max(waiting, int64(e.maxCost), 1),
 		Starving: e.starving || waiting > 0,

@@ -290,6 +290,7 @@ func (e *Engine) settleResolved(now time.Duration, out *Output) {
 			e.describeClosest(now, w)
 		}
 		if !w.isAbandoned {
+			e.homes.confirmByLedger(&w.answer, w.asks)
 			out.Resolved = append(out.Resolved, Resolved{Ticket: w.ticket, Decision: w.answer})
 		}
 	}

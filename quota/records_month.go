@@ -18,7 +18,7 @@ func (hs *homes) mergeMonthlyRecord(now time.Duration, wallTime time.Time, r Rec
 	}
 	_, added := hs.records.merge(r)
 	if pool := hs.byKey[r.Key]; added && pool != nil {
-		pool.takeOut(now, max(0, float64(r.Taken)-pool.count(now)))
+		pool.raiseTo(now, float64(r.Taken))
 	}
 	return added
 }

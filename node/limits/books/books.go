@@ -41,7 +41,7 @@ type Books struct {
 	resetsMu sync.RWMutex // guards resets; a writer also holds mu
 	resets   map[quota.Key]int64
 
-	mu        sync.Mutex // guards the rest, except for Ledger.SettledSum
+	mu        sync.Mutex // guards the rest, except for Ledger.Sum and Ledger.SettledSum
 	ledger    *ledger.Ledger
 	isStopped bool // the ledger no longer changes, so the disk has all of it
 
@@ -184,4 +184,10 @@ func (b *Books) ForgetReset(k quota.Key) {
 func (b *Books) Used(k quota.Key) (used int64, ok bool) {
 	used, ok = b.ledger.SettledSum(b.SlotOf(k))
 	return max(0, used), ok
+}
+
+// LatestUse implements quota.Ledger. It includes the counts of this process that are not sealed yet.
+func (b *Books) LatestUse(k quota.Key) int64 {
+	sealed, _ := b.ledger.Sum(b.SlotOf(k)) // it is read first, so that a concurrent seal can't make a count appear twice
+	return max(0, sealed+b.tally.amountOf(k))
 }

@@ -58,6 +58,14 @@ func (b *Books) Count(l *quota.Limit, k quota.Key, amount int64) {
 	s.byKey[k] = count{limit: l, amount: s.byKey[k].amount + min(max(amount, -maxAmount), maxAmount)}
 }
 
+// amountOf returns what was counted for a key since the last drain.
+func (t *tally) amountOf(k quota.Key) int64 {
+	s := &t[k%tallyShards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.byKey[k].amount
+}
+
 var termsSeed = maphash.MakeSeed()
 
 // Note records the terms under which a key's request is admitted. It allocates only if they are new.
