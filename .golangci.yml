@@ -237,7 +237,7 @@ linters:
         enroll:
           list-mode: lax
           files: ["${config-path}/node/enroll/**", "!$test"]
-          allow: [github.com/meshgw/meshgw/dataplane/feature$, github.com/meshgw/meshgw/node/enroll, github.com/meshgw/meshgw/node/migrate, github.com/meshgw/meshgw/node/settings]
+          allow: [github.com/meshgw/meshgw/node/doctor$, github.com/meshgw/meshgw/node/enroll, github.com/meshgw/meshgw/node/migrate, github.com/meshgw/meshgw/node/settings]
           deny:
             - {pkg: github.com/meshgw/meshgw/node, desc: enroll reaches the rest of the node through enroll.Parts}
             - {pkg: github.com/meshgw/meshgw/dataplane, desc: enroll reaches the rest of the node through enroll.Parts}
