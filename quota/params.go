@@ -86,7 +86,7 @@ const (
 	forgetIdleHome   = 5 * time.Second  // a home deletes a key this long after the last report, if its pool is full
 	forgetUnreported = 60 * time.Second // a node deletes an idle key this late if the home never confirmed its use
 
-	partitionDoubt = 10 * time.Second // a node tells a new home of a lease that has ended up to this long ago
+	claimTime = 10 * time.Second // a node tells a new home of a lease that has ended up to this long ago
 
 	introductionTime = 50 * time.Millisecond // a node that joins hears of the other nodes within about this time
 	// A node that joins has fetched the records of the other nodes within fetchTime, even in a large mesh.
