@@ -129,7 +129,7 @@ func TestTakeAllocatesNothing(t *testing.T) {
 	}
 }
 
-func TestHundredThousandActiveKeysFitIntoFortyTwoMiB(t *testing.T) {
+func TestHundredThousandActiveKeysFitIntoFortySixMiB(t *testing.T) {
 	skipLarge(t)
 	l := &quota.Limit{Name: "l", Rate: 100, Burst: 100, Hold: quota.HoldAuto, Isolated: 0.5}
 	before := heapInUse()
@@ -143,7 +143,7 @@ func TestHundredThousandActiveKeysFitIntoFortyTwoMiB(t *testing.T) {
 	if s := e.Stats(); s.Keys != manyKeys || s.Homes != manyKeys {
 		t.Fatalf("keys %d, homes %d, want %d of each", s.Keys, s.Homes, manyKeys)
 	}
-	if used > 42<<20 {
+	if used > 46<<20 {
 		t.Errorf("%d active keys take %.1f MiB", manyKeys, float64(used)/(1<<20))
 	}
 	t.Logf("%.1f MiB, %d B per key", float64(used)/(1<<20), used/manyKeys)

@@ -23,7 +23,7 @@ func (e *Engine) mustHold(now time.Duration, call *wire.Call) bool {
 		return false
 	}
 	pool, _ := e.homes.poolOfCall(now, call)
-	return pool != nil && pool.phaseAt(now) == learning
+	return pool != nil && pool.phase == learning
 }
 
 // holdUntil returns the latest time at which an answer still reaches the caller during its wait. A call that
@@ -45,7 +45,7 @@ func (e *Engine) holdUntil(held *heldCall, l *Limit) time.Duration {
 // about the other calls. It returns when to call it again, or next if that is earlier.
 func (e *Engine) serveHeldCalls(now, next time.Duration) time.Duration {
 	e.heldCalls = slices.DeleteFunc(e.heldCalls, func(held heldCall) bool {
-		if pool, _ := e.homes.poolOfCall(now, &held.call); pool != nil && pool.phaseAt(now) == learning {
+		if pool, _ := e.homes.poolOfCall(now, &held.call); pool != nil && pool.phase == learning {
 			if until := e.holdUntil(&held, pool.limit); now < until {
 				e.askAround(now, Key(held.call.Key), false)
 				next = min(next, until, now+minReportGap)

@@ -73,7 +73,7 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 }
 
 // poolOfCall returns the pool that decides on a call, or nil if this node has to decline the call.
-func (hs *homes) poolOfCall(now time.Duration, call *wire.Call) (*keyPool, meshState) {
+func (hs *homes) poolOfCall(now time.Duration, call *wire.Call) (*tokenPool, meshState) {
 	key := Key(call.Key)
 	l := hs.limits[limitID(call.Limit)]
 	mesh := hs.meshState(now)
@@ -88,8 +88,8 @@ func (hs *homes) poolOfCall(now time.Duration, call *wire.Call) (*keyPool, meshS
 }
 
 // applyCall decides on a call and charges the pool.
-func (pool *keyPool) applyCall(now time.Duration, call *wire.Call, mesh *meshState) wire.Answer {
-	if now/mesh.period != pool.lastReport/mesh.period {
+func (pool *tokenPool) applyCall(now time.Duration, call *wire.Call, mesh *meshState) wire.Answer {
+	if pool.isNewPeriod(now, mesh) {
 		pool.expireLeases(now, mesh)
 	}
 	pool.lastReport = now
@@ -97,14 +97,14 @@ func (pool *keyPool) applyCall(now time.Duration, call *wire.Call, mesh *meshSta
 	pool.divideBurst(mesh)
 	pool.raiseTo(now, mesh.counted)
 	pool.adoptOverdraft(now)
-	o := pool.recovery().overdraft
+	o := pool.excess.get().overdraft
 	overdrawn := o.at(now)
 	answer, taken := answerCall(now, pool.limit, &pool.bucket, pool.capacity(), &o, call.Cost, call.Plain)
-	if pool.recovering != nil || o.matters(now) {
-		pool.startRecovery().overdraft = o
+	if pool.excess.isSet() || o.matters(now) {
+		pool.excess.edit().overdraft = o
 	}
 	if pool.limit.Reserves {
-		pool.startRecovery().open.apply(now, call, &answer, pool.bucket.tokens-o.at(now))
+		pool.excess.edit().open.apply(now, call, &answer, pool.bucket.tokens-o.at(now))
 	}
 	pool.charged += int64(max(0, taken))
 	hasUncountedChange := taken < 0 || (taken == 0 && o.at(now) != overdrawn)
@@ -115,46 +115,46 @@ func (pool *keyPool) applyCall(now time.Duration, call *wire.Call, mesh *meshSta
 }
 
 // overdrawn returns what rejected calls have cost beyond the tokens of the pool.
-func (pool *keyPool) overdrawn(now time.Duration) float64 {
-	if pool.recovering == nil {
+func (pool *tokenPool) overdrawn(now time.Duration) float64 {
+	if !pool.excess.isSet() {
 		return 0
 	}
-	return pool.recovering.overdraft.at(now)
+	return pool.excess.value.overdraft.at(now)
 }
 
 // movingOverdraft returns the part of the overdraft that a new home takes over. That is at most one burst, because
 // a pool does not refill more before the overdraft is forgiven.
-func (pool *keyPool) movingOverdraft(now time.Duration) float64 {
+func (pool *tokenPool) movingOverdraft(now time.Duration) float64 {
 	return min(pool.overdrawn(now), pool.limit.Burst)
 }
 
 // adoptOverdraft turns what a former home had recorded beyond the burst into an overdraft. A record does not tell an
 // overdraft from the use beyond a lowered burst, but only a key that gets calls can have an overdraft.
-func (pool *keyPool) adoptOverdraft(now time.Duration) {
-	rec := pool.recovering
+func (pool *tokenPool) adoptOverdraft(now time.Duration) {
+	excess := pool.excess.value
 	l := pool.limit
-	if rec == nil || !rec.hasMovedExcess {
+	if excess == nil || !excess.hasMovedExcess {
 		return
 	}
-	rec.hasMovedExcess = false
-	moved := min(rec.surplus.at(now), l.Burst)
-	rec.surplus.tokens -= moved
-	if moved > rec.overdraft.at(now) {
-		rec.overdraft.tokens = moved
-		rec.overdraft.until = now + l.refillTime(l.Burst)
+	excess.hasMovedExcess = false
+	moved := min(excess.surplus.at(now), l.Burst)
+	excess.surplus.tokens -= moved
+	if moved > excess.overdraft.at(now) {
+		excess.overdraft.tokens = moved
+		excess.overdraft.until = now + l.refillTime(l.Burst)
 	}
 }
 
 // isOverdrawn reports whether rejected calls have used up the pool, so that nothing may be leased.
-func (pool *keyPool) isOverdrawn(now time.Duration) bool {
+func (pool *tokenPool) isOverdrawn(now time.Duration) bool {
 	overdrawn := pool.overdrawn(now)
 	return overdrawn > 0 && pool.bucket.tokens-overdrawn < 1
 }
 
 // payOverdraft takes the overdraft out of a pool that has refilled enough to cover it.
-func (pool *keyPool) payOverdraft(now time.Duration) {
+func (pool *tokenPool) payOverdraft(now time.Duration) {
 	if pool.overdrawn(now) > 0 {
-		paid := pool.recovering.overdraft.pay(now)
+		paid := pool.excess.value.overdraft.pay(now)
 		pool.bucket.tokens -= paid
 		pool.charged += int64(paid)
 	}

@@ -27,7 +27,7 @@
 //	month*                 the keys, leases and times of monthly quotas, and how they follow the ledger
 //	engine*, params        Engine and Poll; the settings and the main constants
 //	node_*                 a key at a node that uses it: Take, its lease, its reports, waiting requests
-//	home*                  a key at its home: the pool, its phases, and the answers to reports
+//	home*                  a key at its home: the pools, their phases, and the answers to reports
 //	members*               the member list, which node is the home of a key, and pings
 //	move_*                 how a count reaches a new home, and what happens if it is lost in a crash
 //	records*               the saved counts of long quotas, and resets

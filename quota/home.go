@@ -17,7 +17,7 @@ type homes struct {
 	// shortages records when there was no room for a key.
 	shortages *shortages
 	limits    map[limitID]*Limit
-	byKey     map[Key]*keyPool
+	byKey     map[Key]keyPool
 	// most is the highest number of keys since byKey was last rebuilt.
 	most       int
 	records    records
@@ -61,7 +61,7 @@ func newHomes(set *peers.Set, maxKeys int, keyShortages *shortages) homes {
 		peers:      set,
 		maxKeys:    maxKeys,
 		limits:     make(map[limitID]*Limit),
-		byKey:      make(map[Key]*keyPool),
+		byKey:      make(map[Key]keyPool),
 		records:    make(records),
 		unrecorded: make(map[Key]struct{}),
 		ledger:     noLedger{},
@@ -87,11 +87,12 @@ func (hs *homes) configure(limits []*Limit) (changed bool) {
 }
 
 // adapt adapts a pool to the limit that it has now. What was used is kept.
-func (hs *homes) adapt(now time.Duration, k Key, pool *keyPool) {
-	switch l := hs.limits[pool.limit.id()]; {
+func (hs *homes) adapt(now time.Duration, k Key, pool keyPool) {
+	old := pool.base().limit
+	switch l := hs.limits[old.id()]; {
 	case l == nil || l.Local:
 		hs.deletePool(now, k)
-	case l != pool.limit:
+	case l != old:
 		mesh := hs.meshState(now)
 		pool.rescale(now, hs.limitOf(k, l), &mesh)
 	}
@@ -102,13 +103,13 @@ func (hs *homes) isHome(k Key) bool { return hs.members.homeOf(k) == hs.self }
 
 // poolOf returns the token pool of a key, and creates it if there is none. It returns nil if there is no
 // room. claim is the rate that a former home has leased to the node that asks.
-func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mesh *meshState) *keyPool {
+func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mesh *meshState) *tokenPool {
 	if l.Monthly {
 		l = hs.limitOf(key, l)
 		hs.reviewMonthlyPool(now, key, l, mesh)
 		mesh.counted = hs.counted(key, l)
 	}
-	pool := hs.byKey[key]
+	pool := hs.tokenPoolAt(now, key)
 	if pool == nil {
 		if !hs.makeRoom(now) {
 			return nil
@@ -116,7 +117,7 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 		if mesh.changesInOrder {
 			claim = 0 // the former home hands over what is missing
 		}
-		pool = newKeyPool(now, l, claim, mesh)
+		pool = newTokenPool(now, l, claim, mesh)
 		pool.charged = hs.chargedBefore(key, l)
 		if l.Monthly {
 			hs.chargedAt[key] = now
@@ -129,8 +130,7 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 		}
 		hs.byKey[key] = pool
 	}
-	hs.takeOver(now, key, pool)
-	hs.limitWithoutHandover(now, pool)
+	hs.takeOverTokens(now, key, pool)
 	return pool
 }
 
@@ -153,10 +153,11 @@ func (hs *homes) evictIdle(now time.Duration, most int) {
 		if n < 0 {
 			return
 		}
-		if now-pool.lastReport > forgetIdleHome {
+		if now-pool.base().lastReport > forgetIdleHome {
 			mesh := hs.meshState(now)
 			_, isIdle := pool.evictionCost(now, &mesh)
-			if isIdle && (hs.isLikeNew(now, k, pool) || hs.isSpare(now, k, pool)) {
+			tokens, hasTokens := pool.(*tokenPool)
+			if isIdle && (!hasTokens || hs.isLikeNew(now, k, tokens) || hs.isSpare(now, k, tokens)) {
 				hs.forgetPool(k)
 			}
 		}
@@ -171,7 +172,7 @@ func (hs *homes) forgetPool(k Key) {
 
 // isLikeNew reports whether a pool is full, and a new pool would be too. The records of a long quota can still
 // contain an overdraft that the pool has forgiven.
-func (hs *homes) isLikeNew(now time.Duration, k Key, pool *keyPool) bool {
+func (hs *homes) isLikeNew(now time.Duration, k Key, pool *tokenPool) bool {
 	return pool.bucket.tokens >= pool.capacity() &&
 		(!pool.limit.durable() || hs.mostUnused(now, k, pool.limit) > pool.limit.Burst-1)
 }
@@ -191,17 +192,6 @@ func (hs *homes) makeRoom(now time.Duration) bool {
 		hs.deletePool(now, victim)
 	}
 	return found
-}
-
-// evictionCost returns which part of the burst would be refilled too early if the pool
-// was deleted. ok is false while nodes use the key.
-func (pool *keyPool) evictionCost(now time.Duration, mesh *meshState) (float64, bool) {
-	pool.expireLeases(now, mesh)
-	if pool.liveHolders > 0 || pool.silentHolders > 0 {
-		return 0, false
-	}
-	pool.fillPool(now, pool.budget(mesh))
-	return 1 - pool.bucket.tokens/max(pool.limit.Burst, 1), true
 }
 
 // meshState is what a home needs to know of the mesh when it processes a report.

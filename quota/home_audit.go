@@ -37,7 +37,7 @@ func AgeBounds() [ageBounds]time.Duration {
 func newAudit() *audit { return &audit{overshoot: map[limitID]float64{}} }
 
 // record processes a report in which holder says that it admitted usedTokens.
-func (a *audit) record(now time.Duration, pool *keyPool, holder *leaseholder, usedTokens int64) {
+func (a *audit) record(now time.Duration, pool *tokenPool, holder *leaseholder, usedTokens int64) {
 	age := now - holder.reportedAt
 	if over := pool.overshoot(now, age, float64(usedTokens)); over > 0 {
 		a.overshoot[pool.limit.id()] += over
@@ -62,7 +62,7 @@ func (a *audit) keepOnly(limits map[limitID]*Limit) {
 // overshoot charges usedTokens to a bucket that represents the exact limit, and returns how
 // many tokens it lacked. As the tokens were admitted at any time since the last report,
 // the bucket may hold what flowed in since then, in addition to the burst.
-func (pool *keyPool) overshoot(now, since time.Duration, usedTokens float64) (over float64) {
+func (pool *tokenPool) overshoot(now, since time.Duration, usedTokens float64) (over float64) {
 	l := pool.limit
 	pool.auditBucket.fill(now, l.Rate, l.Burst+l.Rate*min(since, leaseTTL).Seconds())
 	pool.auditBucket.tokens -= usedTokens

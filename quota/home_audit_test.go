@@ -23,7 +23,7 @@ func TestOvershootIsCounted(t *testing.T) {
 		{"too much, then less", []int64{0, 130, 0, 100}, 30},
 	} {
 		mesh := quietMesh(3)
-		pool := newKeyPool(0, l, 0, mesh)
+		pool := newTokenPool(0, l, 0, mesh)
 		count := int64(0)
 		for i, n := range tt.admitted {
 			count += n
@@ -40,7 +40,7 @@ func TestOvershootIsCounted(t *testing.T) {
 
 func TestAgesIncludeNodesThatWereSilent(t *testing.T) {
 	mesh := quietMesh(3)
-	pool := newKeyPool(0, &Limit{Name: "l", Rate: 100, Burst: 50, Isolated: 0.5}, 0, mesh)
+	pool := newTokenPool(0, &Limit{Name: "l", Rate: 100, Burst: 50, Isolated: 0.5}, 0, mesh)
 	for i, at := range []time.Duration{0, time.Second, 10 * time.Second} {
 		pool.applyReport(at, peers.Process{ID: 2, Incarnation: 1}, &wire.Report{Key: 1, Seq: int64(i + 1), EntryID: 1, Demand: 100, Want: 1}, mesh)
 	}

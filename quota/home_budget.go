@@ -6,18 +6,18 @@ import (
 )
 
 // budget is the rate that this home may lease in total.
-func (pool *keyPool) budget(mesh *meshState) float64 {
+func (pool *basePool) budget(mesh *meshState) float64 {
 	l := pool.limit
 	whole := l.whole()
 	isolated := l.Isolated
-	rec := pool.recovery()
+	outside := pool.outside.get()
 	r := whole
 	if !l.Open {
-		r = min(whole, l.sideBudget(mesh.liveFraction)+rec.healingRate)
+		r = min(whole, l.sideBudget(mesh.liveFraction)+outside.healingRate)
 	}
 	switch { // hold back what silent nodes may still use
 	case pool.silentHolders > 1 || l.Slots > 0: // probably a partition, or slots that may still be in use
-		r = min(r, whole-rec.silentRate)
+		r = min(r, whole-outside.silentRate)
 	case pool.silentHolders == 1: // probably a crash
 		r -= isolated * whole / float64(mesh.known)
 	}
@@ -31,24 +31,21 @@ func (pool *keyPool) budget(mesh *meshState) float64 {
 
 // capacity is the most tokens that the pool can hold: the burst, less what is reserved
 // for the other sides of a partition.
-func (pool *keyPool) capacity() float64 {
-	rec := pool.recovering
-	if rec == nil {
-		return pool.limit.Burst
-	}
-	switch rec.othersPart {
+func (pool *tokenPool) capacity() float64 {
+	split := pool.split.get()
+	switch split.othersPart {
 	case 0:
-		return pool.limit.Burst - rec.reserved
+		return pool.limit.Burst - split.reserved
 	case 1:
 		return 0
 	default: // a side that may use the limit at all must be able to collect a whole token
-		return max(1, math.Round(pool.limit.Burst*(1-rec.othersPart)))
+		return max(1, math.Round(pool.limit.Burst*(1-split.othersPart)))
 	}
 }
 
 // divideBurst reduces the pool to this side's part of the burst during a partition. Otherwise each side would grant
 // the whole burst.
-func (pool *keyPool) divideBurst(mesh *meshState) {
+func (pool *tokenPool) divideBurst(mesh *meshState) {
 	l := pool.limit
 	othersPart := 0.0
 	switch {
@@ -57,8 +54,8 @@ func (pool *keyPool) divideBurst(mesh *meshState) {
 	case !l.Open:
 		othersPart = 1 - usableShare(mesh.liveFraction, l.Isolated)
 	}
-	if othersPart != pool.recovery().othersPart {
-		pool.startRecovery().othersPart = othersPart
+	if othersPart != pool.split.get().othersPart {
+		pool.split.edit().othersPart = othersPart
 		pool.bucket.tokens = min(pool.bucket.tokens, pool.capacity())
 	}
 }
@@ -66,26 +63,26 @@ func (pool *keyPool) divideBurst(mesh *meshState) {
 // reserveForOthers reserves the part of a long quota that the other sides of a partition
 // may use; otherwise each side would grant the whole burst. The reserve returns to the
 // pool when the partition ends. What the others used arrives with their records, or in the ledger.
-func (pool *keyPool) reserveForOthers(mesh *meshState) {
+func (pool *tokenPool) reserveForOthers(mesh *meshState) {
 	part := 1.0
-	rec := pool.recovery()
+	split := pool.split.get()
 	if !pool.limit.Open {
 		part = max(usableShare(mesh.liveFraction, pool.limit.Isolated), epsilon)
 	}
-	if part == rec.localShare {
+	if part == split.localShare() {
 		return
 	}
 	tokens := max(pool.bucket.tokens, 0)
-	moved := tokens * (1 - part/rec.localShare)
+	moved := tokens * (1 - part/split.localShare())
 	if part >= 0.5 {
-		moved = tokens - keepOne(tokens, part/rec.localShare)
+		moved = tokens - keepOne(tokens, part/split.localShare())
 	}
-	if part > rec.localShare {
-		moved = -rec.reserved * (part - rec.localShare) / (1 - rec.localShare)
+	if part > split.localShare() {
+		moved = -split.reserved * (part - split.localShare()) / (1 - split.localShare())
 	}
 	pool.bucket.tokens -= moved
-	pool.startRecovery().reserved += moved
-	pool.recovering.localShare = part
+	pool.split.edit().reserved += moved
+	pool.split.edit().ownPart = part
 }
 
 // sideBudget returns the rate or the slots that a side may use if it has the given share of the nodes. A side with at
@@ -122,16 +119,8 @@ func usableShare(share, isolated float64) float64 {
 }
 
 // watchIfBusy has the other nodes watched while the shares of cut-off nodes could exceed the limit of a pool.
-func (hs *homes) watchIfBusy(now time.Duration, pool *keyPool) {
-	if !pool.limit.Open && pool.isBusy() {
+func (hs *homes) watchIfBusy(now time.Duration, pool keyPool) {
+	if !pool.base().limit.Open && pool.isBusy() {
 		hs.peers.KeepWatching(now)
 	}
-}
-
-func (pool *keyPool) isBusy() bool {
-	l := pool.limit
-	if l.Slots > 0 {
-		return pool.demand+pool.recovery().silentRate > lightUseShare*float64(l.Slots)
-	}
-	return !l.durable() && (pool.demand > lightUseShare*l.Rate || pool.bucket.tokens < l.Burst/2)
 }

@@ -21,7 +21,7 @@ type allocation struct {
 }
 
 // allocationFor computes the allocation of a node whose old lease has been taken back.
-func (pool *keyPool) allocationFor(
+func (pool *tokenPool) allocationFor(
 	now time.Duration,
 	holder *leaseholder,
 	r *wire.Report,
@@ -34,7 +34,7 @@ func (pool *keyPool) allocationFor(
 	}
 	alloc.fair = alloc.weight * max(budget, 0) * (1 - unleasedShare)
 	alloc.wantedRate = min(alloc.fair, r.Demand*(1+pool.headroomFor(budget)))
-	if now < pool.recovery().oldLeasesUntil {
+	if now < pool.deadlines.get().oldLeasesUntil {
 		alloc.wantedRate = min(alloc.wantedRate, max(r.Claim, budget/float64(mesh.known)))
 	}
 	alloc.rate = max(0, min(alloc.wantedRate, budget-pool.leasedRate))
@@ -47,7 +47,7 @@ func (pool *keyPool) allocationFor(
 }
 
 // headroomFor is how much more than its demand a node gets, as a part of the demand.
-func (pool *keyPool) headroomFor(budget float64) float64 {
+func (pool *tokenPool) headroomFor(budget float64) float64 {
 	if pool.demand < lightUseShare*budget {
 		return wideHeadroom
 	}
@@ -56,7 +56,7 @@ func (pool *keyPool) headroomFor(budget float64) float64 {
 
 // grantLease takes the node's share out of the pool and returns the answer to its
 // report. returned is how many tokens of its last lease the node has not used.
-func (pool *keyPool) grantLease(
+func (pool *tokenPool) grantLease(
 	holder *leaseholder,
 	r *wire.Report,
 	alloc *allocation,
@@ -102,7 +102,7 @@ func (pool *keyPool) grantLease(
 
 // tokensFor is how many tokens of the pool a node gets. A negative result is the node's
 // part of the debt.
-func (pool *keyPool) tokensFor(r *wire.Report, alloc *allocation, period, returned float64) float64 {
+func (pool *tokenPool) tokensFor(r *wire.Report, alloc *allocation, period, returned float64) float64 {
 	left := pool.bucket.tokens
 	want := float64(r.Want)
 	coming := r.Demand * period

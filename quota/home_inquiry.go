@@ -11,26 +11,29 @@ import (
 // a node keeps reporting while its requests wait.
 func (e *Engine) askAround(now time.Duration, k Key, isStarving bool) {
 	members := e.homes.members
-	pool := e.homes.byKey[k]
-	if pool == nil || now < pool.recovery().nextInquiry {
+	pool := e.homes.poolAt(now, k)
+	if pool == nil || now < pool.base().deadlines.get().nextInquiry {
 		return
 	}
 	var asked bool
-	switch slots, hasSlots := pool.slots(); {
-	case hasSlots:
-		asked = e.askAboutSlots(now, k, slots)
-	case pool.phaseAt(now) == learning:
-		asked = e.askFormerHome(now, k, pool)
-	case isStarving && !pool.usedUp && pool.unmetTokens() > epsilon:
-		asked = e.askForTokens(now, k, pool)
+	switch pool := pool.(type) {
+	case *slotPool:
+		asked = e.askAboutSlots(now, k, pool)
+	case *tokenPool:
+		if pool.phase == learning {
+			asked = e.askFormerHome(now, k, pool)
+		} else if isStarving && !pool.usedUp && pool.unmetTokens() > epsilon {
+			asked = e.askForTokens(now, k, pool)
+		}
 	}
 	if asked {
-		pool.startRecovery().nextInquiry = now + max(minReportGap, time.Duration(len(members.Live))*time.Millisecond)
+		gap := max(minReportGap, time.Duration(len(members.Live))*time.Millisecond)
+		pool.base().deadlines.edit().nextInquiry = now + gap
 	}
 }
 
 // askForTokens recalls the holders that may have unused tokens.
-func (e *Engine) askForTokens(now time.Duration, k Key, pool *keyPool) (asked bool) {
+func (e *Engine) askForTokens(now time.Duration, k Key, pool *tokenPool) (asked bool) {
 	for i := range pool.holders {
 		if holder := &pool.holders[i]; holder.outstanding(now) > float64(holder.waiting) {
 			e.recall(now, holder.node, k)
@@ -41,8 +44,8 @@ func (e *Engine) askForTokens(now time.Duration, k Key, pool *keyPool) (asked bo
 }
 
 // inquire sends an inquiry to a node, which may be this node. A pool that is not learning asks because it lacks slots.
-func (e *Engine) inquire(now time.Duration, p *peers.Peer, k Key, pool *keyPool) {
-	q := wire.Inquiry{Key: uint64(k), Limit: uint64(pool.limit.id()), Recall: pool.phaseAt(now) != learning}
+func (e *Engine) inquire(now time.Duration, p *peers.Peer, k Key, pool *basePool) {
+	q := wire.Inquiry{Key: uint64(k), Limit: uint64(pool.limit.id()), Recall: pool.phase != learning}
 	if p == e.self {
 		e.receiveInquiry(now, p, &q)
 	} else {

@@ -16,35 +16,60 @@ const (
 	serving
 )
 
-// phaseAt returns the phase of the pool. Learning ends by itself, so it is stored as a deadline.
-func (pool *keyPool) phaseAt(now time.Duration) phase {
-	if pool.recovering != nil && now < pool.recovering.learningUntil {
-		return learning
+// poolAt returns the pool of k, or nil. Learning also ends at a deadline, so code that reads a phase gets its pool here.
+func (hs *homes) poolAt(now time.Duration, k Key) keyPool {
+	pool := hs.byKey[k]
+	if pool != nil {
+		hs.endOverdueLearning(now, pool)
 	}
-	return pool.afterLearning
+	return pool
+}
+
+// tokenPoolAt is like poolAt, but returns nil for a concurrency limit too.
+func (hs *homes) tokenPoolAt(now time.Duration, k Key) *tokenPool {
+	pool, _ := hs.poolAt(now, k).(*tokenPool)
+	return pool
+}
+
+// slotPoolAt is like poolAt, but returns nil for a limit with tokens too.
+func (hs *homes) slotPoolAt(now time.Duration, k Key) *slotPool {
+	pool, _ := hs.poolAt(now, k).(*slotPool)
+	return pool
 }
 
 // isLearning reports whether this node is the home of k, and still has to learn what is in use.
 func (hs *homes) isLearning(now time.Duration, k Key) bool {
-	pool := hs.byKey[k]
-	return pool != nil && pool.phaseAt(now) == learning && hs.members.homeOf(k) == hs.self
+	pool := hs.poolAt(now, k)
+	return pool != nil && pool.base().phase == learning && hs.isHome(k)
 }
 
-// takeOver is called whenever this node uses a pool as the key's home. If the key has just moved here, the pool first
-// has to learn what is in use.
-func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
-	if pool.afterLearning == serving {
+// activate is called whenever this node uses a pool as the key's home. It reports whether the pool was inactive and its
+// key has just moved here.
+func (hs *homes) activate(now time.Duration, k Key, pool *basePool) (hasMoved bool) {
+	if pool.phase != inactive {
+		return false
+	}
+	pool.startServing()
+	return hs.members.hasMovedTo(hs.self, k, now)
+}
+
+// takeOverSlots activates a pool. If its key has just moved here, it first asks the nodes which slots they use.
+func (hs *homes) takeOverSlots(now time.Duration, k Key, pool *slotPool) {
+	if hs.activate(now, k, &pool.basePool) {
+		pool.startLearning(now, now+leaseTTL)
+	}
+}
+
+// takeOverTokens activates a pool. If its key has just moved here, it first waits for a handover that may be on its way.
+func (hs *homes) takeOverTokens(now time.Duration, k Key, pool *tokenPool) {
+	if !hs.activate(now, k, &pool.basePool) {
 		return
 	}
-	pool.afterLearning = serving
 	members := hs.members
-	if !members.hasMovedTo(hs.self, k, now) {
-		return
-	}
 	if !members.NoRecentFailure(now) { // the pool may be older than the failure
 		pool.followsFailure = true
 	}
-	if pool.limit.kind() == concurrencyLimit || (members.WasAlone && members.ChangesInOrder(now)) {
+	if members.WasAlone && members.ChangesInOrder(now) {
 		pool.startLearning(now, now+leaseTTL)
 	} else if p, mayBeLate := hs.departedHome(now, k); mayBeLate || (p != nil && pool.isMoving(now)) {
 		// The former home may have exited, so the pool waits only for the first repetition of the handover. If the
@@ -54,48 +79,41 @@ func (hs *homes) takeOver(now time.Duration, k Key, pool *keyPool) {
 			until = min(now+handoverRetry, members.LastChangeAt+handoverLastRetry)
 		}
 		pool.startLearning(now, until+introductionTime)
+		hs.endOverdueLearning(now, pool)
 	}
 }
 
 // startLearning stops leasing anything new until the other nodes have said what is in use, or until a deadline.
 // For tokens, the former home knows that. For slots, every node has to report.
-func (pool *keyPool) startLearning(now, until time.Duration) {
-	rec := pool.startRecovery()
-	rec.learningSince = now
-	rec.learningUntil = until
+func (pool *basePool) startLearning(now, until time.Duration) {
+	pool.phase = learning
+	d := pool.deadlines.edit()
+	d.learningSince = now
+	d.learningUntil = until
+}
+
+// endOverdueLearning makes a pool serve that has not heard in time what is in use. During a partition, the count of a
+// rate limit is then treated as lost.
+func (hs *homes) endOverdueLearning(now time.Duration, pool keyPool) {
+	base := pool.base()
+	if base.phase != learning || now < base.deadlines.get().learningUntil {
+		return
+	}
+	base.startServing()
+	if tokens, ok := pool.(*tokenPool); ok && base.limit.kind() == rateLimit && hs.members.LiveFraction < 1 {
+		tokens.assumeLostCount()
+	}
 }
 
 // startServing is called when a pool has all that is known of its key.
-func (pool *keyPool) startServing() { pool.enter(serving) }
+func (pool *basePool) startServing() { pool.phase = serving }
+
+// deactivate makes a pool take over its key again before it next serves it, because other nodes may know more of the key.
+func (pool *basePool) deactivate() { pool.phase = inactive }
 
 // markHandedOver is called when the count of a long quota is sent to its new home. The pool stays, because its last
 // record may not have been published yet.
-func (pool *keyPool) markHandedOver() {
-	pool.enter(inactive)
+func (pool *tokenPool) markHandedOver() {
+	pool.deactivate()
 	pool.hasOwnUse = false
-}
-
-// enter ends any learning, and begins another phase.
-func (pool *keyPool) enter(next phase) {
-	pool.afterLearning = next
-	if pool.recovering != nil {
-		pool.recovering.learningUntil = 0
-	}
-}
-
-// stepBack makes a pool take over its key again before it next serves it, because other nodes may know more of the key.
-// Any learning continues until its deadline.
-func (pool *keyPool) stepBack() { pool.afterLearning = inactive }
-
-// limitWithoutHandover ends the learning of a rate limit whose former home has not answered in time. During a
-// partition, the count is then treated as lost.
-func (hs *homes) limitWithoutHandover(now time.Duration, pool *keyPool) {
-	hasTimedOut := pool.recovering != nil && pool.recovering.learningUntil != 0 && pool.phaseAt(now) != learning
-	if !hasTimedOut || pool.limit.kind() != rateLimit {
-		return
-	}
-	pool.startServing()
-	if hs.members.LiveFraction < 1 {
-		pool.assumeLostCount()
-	}
 }

@@ -61,7 +61,7 @@ func TestOrderOfReportsDoesNotMatter(t *testing.T) {
 		}
 		order := rapid.SliceOf(rapid.IntRange(0, n-1)).Draw(rt, "order")
 		at := rapid.IntRange(0, len(order)).Draw(rt, "place of the last")
-		pool := newKeyPool(0, l, 0, quietMesh(3))
+		pool := newTokenPool(0, l, 0, quietMesh(3))
 		for i, which := range append(append(order[:at:at], n-1), order[at:]...) {
 			pool.applyReport(time.Duration(i)*time.Millisecond, peers.Process{ID: 2, Incarnation: 1}, &reports[which], quietMesh(3))
 		}
@@ -78,7 +78,7 @@ func TestLeasedRatesStayWithinTheBudget(t *testing.T) {
 			Hold: HoldAuto, Isolated: 0.5,
 		}
 		mesh := quietMesh(10)
-		pool := newKeyPool(0, l, 0, mesh)
+		pool := newTokenPool(0, l, 0, mesh)
 		counts, seq := make(map[peers.ID]int64), int64(0)
 		now := time.Duration(0)
 		for range rapid.IntRange(1, 60).Draw(rt, "reports") {
@@ -117,7 +117,7 @@ func TestLeaseEndsAtTheNodeBeforeItsHome(t *testing.T) {
 		}
 		members := engineAmong(1).membership.Load()
 		mesh, far := quietMesh(3), members.Live[0]
-		pool := newKeyPool(0, l, 0, mesh)
+		pool := newTokenPool(0, l, 0, mesh)
 		sent := draw("sent")
 		e := newEntry(sent, 1, l, members)
 		r := e.makeReport(sent, far)
@@ -140,7 +140,7 @@ func TestLeaseEndsAtTheNodeBeforeItsHome(t *testing.T) {
 func TestSilentLeaseCountsAsSpentWhenItHasExpired(t *testing.T) {
 	l := &Limit{Name: "l", Rate: 100, Burst: 100, Hold: HoldAuto, Isolated: 0.5}
 	mesh := quietMesh(3)
-	pool := newKeyPool(0, l, 0, mesh)
+	pool := newTokenPool(0, l, 0, mesh)
 	pool.applyReport(0, peers.Process{ID: 2, Incarnation: 1}, &wire.Report{Key: 1, Seq: 1, EntryID: 1, Demand: 1000, Want: 1}, mesh)
 	pool.expireLeases(leaseTTL+leaseGrace, mesh)
 	if pool.liveHolders != 1 || pool.leasedRate == 0 {
@@ -162,7 +162,7 @@ func TestSilentLeaseCountsAsSpentWhenItHasExpired(t *testing.T) {
 func TestLateReportsOfAnEarlierIncarnationChargeNothing(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		l := &Limit{Name: "l", Rate: 1, Burst: 1e6, Hold: HoldAuto, Isolated: 0.5}
-		pool := newKeyPool(0, l, 0, quietMesh(3))
+		pool := newTokenPool(0, l, 0, quietMesh(3))
 		var sent []wire.Report // of all incarnations
 		var lives []uint32
 		want, now := int64(0), time.Duration(0)
@@ -190,7 +190,7 @@ func TestLateReportsOfAnEarlierIncarnationChargeNothing(t *testing.T) {
 func TestReportsOfAnEarlierIncarnationAreIgnored(t *testing.T) {
 	l := &Limit{Name: "l", Rate: 0.001, Burst: 100, Hold: HoldAuto, Isolated: 0.5}
 	mesh := quietMesh(3)
-	pool := newKeyPool(0, l, 0, mesh)
+	pool := newTokenPool(0, l, 0, mesh)
 	pool.applyReport(0, peers.Process{ID: 2, Incarnation: 1}, &wire.Report{Key: 1, Seq: 50, EntryID: 1, Count: 40, Want: 1}, mesh)
 	pool.applyReport(0, peers.Process{ID: 2, Incarnation: 2}, &wire.Report{Key: 1, Seq: 1, EntryID: 1, Count: 5, Want: 1}, mesh)
 	if _, _, ok := pool.applyReport(0, peers.Process{ID: 2, Incarnation: 1}, &wire.Report{Key: 1, Seq: 60, EntryID: 1, Count: 60, Want: 1}, mesh); ok {

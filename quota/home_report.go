@@ -50,7 +50,7 @@ func (hs *homes) answerTokenReport(
 	if (pool.charged != charged || mesh.knownUse > 0) && l.durable() {
 		hs.noteCharge(key, pool)
 	}
-	keepsInitialTokens := pool.phaseAt(now) == learning &&
+	keepsInitialTokens := pool.phase == learning &&
 		!r.Starving &&
 		initialTokens(l, mesh.known) >= minInitialTokens
 	grantsNothing := g.Tokens < 1 && g.Rate == 0 && !g.Released
@@ -63,16 +63,21 @@ func (hs *homes) answerTokenReport(
 // applyReport processes a node's report on a limit with tokens, and returns the answer. ok is false for a late or
 // repeated report. If the node gets too little, recall names another node that should
 // report at once, because it holds more than its share.
-func (pool *keyPool) applyReport(
+func (pool *tokenPool) applyReport(
 	now time.Duration,
 	from peers.Process,
 	r *wire.Report,
 	mesh *meshState,
 ) (g wire.Grant, recall peers.ID, ok bool) {
-	holder, budget := pool.acceptReport(now, from, r, mesh)
+	if pool.isNewPeriod(now, mesh) {
+		pool.expireLeases(now, mesh)
+	}
+	holder := pool.acceptReport(now, from, r, mesh)
 	if holder == nil {
 		return g, 0, false
 	}
+	budget := pool.budget(mesh)
+	pool.fillPool(now, budget)
 	pool.divideBurst(mesh)
 	if inheritedLease(r) > 0 && (!mesh.changesInOrder || pool.limit.durable()) { // see leasedTokens
 		pool.adoptLease(now, holder, r)
@@ -92,14 +97,14 @@ func (pool *keyPool) applyReport(
 		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Released: true}, 0, true
 	}
 	if pool.isOverdrawn(now) {
-		deny := min(pool.recovering.overdraft.timeUntil(now, pool.limit, pool.bucket.tokens, 1), 5*mesh.period)
+		deny := min(pool.excess.edit().overdraft.timeUntil(now, pool.limit, pool.bucket.tokens, 1), 5*mesh.period)
 		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Deny: deny}, 0, true
 	}
 	pool.payOverdraft(now)
 	if r.Starving {
 		holder.setWaiting(float64(r.Want))
 	}
-	if pool.phaseAt(now) == learning { // the former home may have used up the pool
+	if pool.phase == learning { // the former home may have used up the pool
 		holder.rate = max(0, min(r.Claim, budget-pool.leasedRate))
 		pool.leasedRate += holder.rate
 		return wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count, Rate: holder.rate}, 0, true
@@ -118,20 +123,17 @@ func (pool *keyPool) applyReport(
 	return g, recall, true
 }
 
-// acceptReport does what the reports on tokens and on slots have in common. It brings the pool up to date, and returns
-// the sender's leaseholder and the budget. holder is nil for a late or repeated report.
-func (pool *keyPool) acceptReport(
+// acceptReport does what the reports on tokens and on slots have in common. It returns the sender's leaseholder, or
+// nil for a late or repeated report.
+func (pool *basePool) acceptReport(
 	now time.Duration,
 	from peers.Process,
 	r *wire.Report,
 	mesh *meshState,
-) (holder *leaseholder, budget float64) {
-	if now/mesh.period != pool.lastReport/mesh.period {
-		pool.expireLeases(now, mesh)
-	}
+) *leaseholder {
 	pool.lastReport = now
-	if pool.recovering != nil && !mesh.fractionRising {
-		pool.recovering.healingRate = 0
+	if pool.outside.isSet() && !mesh.fractionRising {
+		pool.outside.edit().healingRate = 0
 	}
 	holder, created := pool.findHolder(from.ID)
 	entryID := uint16(r.EntryID)
@@ -140,7 +142,7 @@ func (pool *keyPool) acceptReport(
 	isNewEntry := r.EntryID != 0 && entryID != holder.entryID
 	switch {
 	case !created && (isOldProcess || isOldReport):
-		return nil, 0
+		return nil
 	case created || from.Incarnation > holder.incarnation || isNewEntry:
 		// The node or its entry is new: what the previous one had leased counts as
 		// spent, and the counter starts at Base.
@@ -153,17 +155,15 @@ func (pool *keyPool) acceptReport(
 		}
 		pool.updateSums()
 	}
-	budget = pool.budget(mesh)
-	pool.fillPool(now, budget)
-	return holder, budget
+	return holder
 }
 
 // noteHealing adds a lease from the other side of a healed partition to the budget, and reports whether r has such a lease.
-func (pool *keyPool) noteHealing(r *wire.Report, mesh *meshState) bool {
+func (pool *basePool) noteHealing(r *wire.Report, mesh *meshState) bool {
 	if inheritedLease(r) == 0 || !mesh.fractionRising {
 		return false
 	}
-	pool.startRecovery().healingRate += r.Claim
+	pool.outside.edit().healingRate += r.Claim
 	return true
 }
 
@@ -178,7 +178,7 @@ func inheritedLease(r *wire.Report) float64 {
 
 // adoptLease continues a lease that a former home granted. Usage up to now was charged
 // there.
-func (pool *keyPool) adoptLease(now time.Duration, holder *leaseholder, r *wire.Report) {
+func (pool *tokenPool) adoptLease(now time.Duration, holder *leaseholder, r *wire.Report) {
 	holder.charged = max(holder.charged, r.Count)
 	holder.tokens = 0
 	holder.rate = r.Claim
@@ -190,7 +190,7 @@ func (pool *keyPool) adoptLease(now time.Duration, holder *leaseholder, r *wire.
 
 // chargeUsage charges what the node admitted since its last report and returns unused
 // tokens to the pool. It returns how many came back.
-func (pool *keyPool) chargeUsage(
+func (pool *tokenPool) chargeUsage(
 	now time.Duration,
 	holder *leaseholder,
 	r *wire.Report,
@@ -230,7 +230,7 @@ func (pool *keyPool) chargeUsage(
 
 // recallCandidate returns the node furthest above its fair share of the rate, or 0. Each
 // node is recalled once per period. Its lease stays until it reports.
-func (pool *keyPool) recallCandidate(now time.Duration, starving *leaseholder, budget float64) peers.ID {
+func (pool *basePool) recallCandidate(now time.Duration, starving *leaseholder, budget float64) peers.ID {
 	if pool.demand <= 0 {
 		return 0
 	}

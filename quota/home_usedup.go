@@ -17,7 +17,7 @@ func (holder *leaseholder) outstanding(now time.Duration) float64 {
 // updateUsedUp decides whether the requests for a key exceed its rate limit. Only then may nodes reject requests
 // without asking. An empty pool does not show that, because other nodes may hold unused tokens. Neither does a
 // high demand, which a short burst causes too. But a key stays used up for as long as the demand is high.
-func (pool *keyPool) updateUsedUp(now time.Duration, budget float64, mesh *meshState) {
+func (pool *tokenPool) updateUsedUp(now time.Duration, budget float64, mesh *meshState) {
 	l := pool.limit
 	if l.Hold == 0 { // requests can't wait for tokens to be recalled
 		pool.usedUp = true
@@ -37,7 +37,7 @@ func (pool *keyPool) updateUsedUp(now time.Duration, budget float64, mesh *meshS
 // repaymentTime returns how long the nodes must reject requests, because they have admitted more than the pool had.
 // They would otherwise go on admitting ahead, as each node takes the whole refill for its own. A limit that refills
 // slowly needs no such pause, because its debt is repaid before any node expects plentyLeft.
-func (pool *keyPool) repaymentTime(now time.Duration, budget float64, mesh *meshState) time.Duration {
+func (pool *tokenPool) repaymentTime(now time.Duration, budget float64, mesh *meshState) time.Duration {
 	l := pool.limit
 	if !pool.usedUp || !l.isLenient(mesh.spansRegions) || l.refillsSlowly() {
 		return 0
@@ -52,7 +52,7 @@ func (pool *keyPool) repaymentTime(now time.Duration, budget float64, mesh *mesh
 
 // chargeDelay estimates how long after their arrival requests are charged to the pool. A full pool does not refill
 // during that time, so it then has fewer tokens than the client may expect. Requests wait for these tokens.
-func (pool *keyPool) chargeDelay(now time.Duration, mesh *meshState) time.Duration {
+func (pool *tokenPool) chargeDelay(now time.Duration, mesh *meshState) time.Duration {
 	most := pool.limit.longestWait() / 2
 	if pool.isMoving(now) { // requests have waited while the key moved
 		return most
@@ -70,7 +70,7 @@ func (pool *keyPool) chargeDelay(now time.Duration, mesh *meshState) time.Durati
 }
 
 // unmetTokens returns how many tokens the waiting requests at all holders lack.
-func (pool *keyPool) unmetTokens() (unmet float64) {
+func (pool *tokenPool) unmetTokens() (unmet float64) {
 	for i := range pool.holders {
 		if holder := &pool.holders[i]; holder.leased {
 			unmet += max(0, float64(holder.waiting)-holder.tokens)
@@ -81,7 +81,7 @@ func (pool *keyPool) unmetTokens() (unmet float64) {
 
 // waitersFirst adjusts the tokens of a lease for a key that is not used up. The holder gets all tokens that its
 // waiting requests need, and no spare tokens that requests at other nodes wait for.
-func (pool *keyPool) waitersFirst(holder *leaseholder, tokens float64, whole bool) float64 {
+func (pool *tokenPool) waitersFirst(holder *leaseholder, tokens float64, whole bool) float64 {
 	left := max(0, pool.bucket.tokens)
 	waiting := float64(holder.waiting)
 	tokens = max(min(waiting, left), min(tokens, left-(pool.unmetTokens()-waiting)))

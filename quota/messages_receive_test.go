@@ -30,11 +30,11 @@ func FuzzReceive(f *testing.F) {
 			_ = e.Receive(now, data)
 			e.Poll(now, &out)
 		}
-		for _, pool := range e.homes.byKey {
-			if pool.limit.Slots == 0 && (pool.bucket.tokens > pool.limit.Burst+epsilon || !(pool.bucket.tokens >= -pool.maxDebt(pool.limit.Rate, &meshState{})-2*pool.limit.Rate*now.Seconds()-pool.limit.Burst)) {
+		for _, either := range e.homes.byKey {
+			if pool, ok := either.(*tokenPool); ok && (pool.bucket.tokens > pool.limit.Burst+epsilon || !(pool.bucket.tokens >= -pool.maxDebt(pool.limit.Rate, &meshState{})-2*pool.limit.Rate*now.Seconds()-pool.limit.Burst)) {
 				t.Fatalf("pool %v", pool.bucket.tokens)
 			}
-			if math.IsNaN(pool.leasedRate) || math.IsNaN(pool.demand) {
+			if pool := either.base(); math.IsNaN(pool.leasedRate) || math.IsNaN(pool.demand) {
 				t.Fatalf("%+v", pool)
 			}
 		}

@@ -82,7 +82,7 @@ func (d *Decision) EndWithPeriod(wallTime, start, end time.Time) {
 
 // monthlyLease returns how many tokens a node may hold of a monthly quota, or zero for other limits. Such a lease has
 // no rate, so its tokens have to last until the next answer. It is small, because no refill makes up for a lost lease.
-func (pool *keyPool) monthlyLease(need float64, nodes int) float64 {
+func (pool *tokenPool) monthlyLease(need float64, nodes int) float64 {
 	if !pool.limit.Monthly {
 		return 0
 	}
@@ -91,7 +91,7 @@ func (pool *keyPool) monthlyLease(need float64, nodes int) float64 {
 
 // monthlyLeft returns how many tokens of a monthly quota are left. It includes the leases of all nodes, because clients
 // compare the remaining amount with the requests that they have sent.
-func (pool *keyPool) monthlyLeft(now time.Duration) float64 {
+func (pool *tokenPool) monthlyLeft(now time.Duration) float64 {
 	return min(max(0, pool.bucket.tokens+pool.leasedTokens(now, true)), pool.limit.Burst)
 }
 

@@ -13,7 +13,7 @@ func (e *Engine) announceCrashes(crashed []*peers.Peer) {
 
 // assumeLostCount limits a new pool to the excess that is allowed during a failure, because the former home may
 // have given out the whole burst.
-func (pool *keyPool) assumeLostCount() {
+func (pool *tokenPool) assumeLostCount() {
 	pool.followsFailure = true
 	pool.bucket.tokens = min(pool.bucket.tokens, max(1, pool.limit.mostGuessed(1)))
 }
@@ -21,7 +21,7 @@ func (pool *keyPool) assumeLostCount() {
 // handsOverLostCount reports whether a handover includes the tokens that assumeLostCount has taken. It does not if the
 // receiver was only unreachable, and still has the real count. It also does not if the client has left more than a
 // fifth of its tokens unused since the failure, because such a client has probably not used them before either.
-func (pool *keyPool) handsOverLostCount(to *peers.Peer) bool {
+func (pool *tokenPool) handsOverLostCount(to *peers.Peer) bool {
 	hasSurvived := to.IsTheProcessThatFailed()
 	spare := pool.bucket.tokens - 2 // a slow limit can collect two tokens between the requests of a greedy client
 	return pool.followsFailure && !hasSurvived && 4*spare <= float64(pool.charged)

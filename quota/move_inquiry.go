@@ -40,7 +40,7 @@ func handedOverBefore(p, later *peers.Peer) bool {
 
 // askFormerHome asks for the handover that a learning pool waits for. The former home is the node that has left or,
 // after a join, the next node in the hash order.
-func (e *Engine) askFormerHome(now time.Duration, k Key, pool *keyPool) (asked bool) {
+func (e *Engine) askFormerHome(now time.Duration, k Key, pool *tokenPool) (asked bool) {
 	members := e.homes.members
 	former, _ := e.homes.departedHome(now, k)
 	if former == nil || members.WasAlone {
@@ -49,19 +49,19 @@ func (e *Engine) askFormerHome(now time.Duration, k Key, pool *keyPool) (asked b
 	if former == nil {
 		return false
 	}
-	e.inquire(now, former, k, pool)
+	e.inquire(now, former, k, &pool.basePool)
 	return true
 }
 
 // answerWithCount tells the home of a key how many tokens were missing from the pool while this node was the home.
 func (e *Engine) answerWithCount(now time.Duration, from *peers.Peer, q countInquiry) {
 	k := q.key
-	pool := e.homes.byKey[k]
+	pool := e.homes.tokenPoolAt(now, k)
 	hasSentCount := false
 	for _, h := range e.repeatHandovers(from, k) {
 		hasSentCount = hasSentCount || h.isCompleteUsage()
 	}
-	isServing := pool != nil && pool.phaseAt(now) == serving
+	isServing := pool != nil && pool.phase == serving
 	if !isServing && (hasSentCount || e.mayCountBeElsewhere(now, k, from)) {
 		return
 	}

@@ -86,15 +86,13 @@ func (hs *homes) sortByUse(now time.Duration, keys []Key) {
 
 // useAtStake estimates which part of a key's limit would be given out again without a handover.
 func (hs *homes) useAtStake(now time.Duration, k Key) float64 {
-	pool := hs.byKey[k]
+	pool := hs.tokenPoolAt(now, k)
 	_, isUnrecorded := hs.unrecorded[k]
-	switch {
-	case pool == nil || pool.limit.kind() == concurrencyLimit || (pool.limit.durable() && !isUnrecorded):
+	if pool == nil || (pool.limit.durable() && !isUnrecorded) {
 		return 0
-	default:
-		refilled := pool.limit.Rate * (now - pool.bucket.filledAt).Seconds()
-		return 1 - (pool.bucket.tokens+refilled)/pool.limit.Burst
 	}
+	refilled := pool.limit.Rate * (now - pool.bucket.filledAt).Seconds()
+	return 1 - (pool.bucket.tokens+refilled)/pool.limit.Burst
 }
 
 // receiveLeaving stops using a node as a home.

@@ -115,19 +115,19 @@ func (m rateCount) forward(now time.Duration, hs *homes, _, home *peers.Peer) []
 
 // poolForHandover returns the pool of a key, which starts full if it is new. It returns nil if there is no room, or if
 // the limit has no home.
-func (hs *homes) poolForHandover(now time.Duration, k Key, l *Limit) *keyPool {
+func (hs *homes) poolForHandover(now time.Duration, k Key, l *Limit) *tokenPool {
 	if l.Local {
 		return nil
 	}
 	if hs.byKey[k] == nil && hs.makeRoom(now) {
-		hs.byKey[k] = fullKeyPool(now, l)
+		hs.byKey[k] = fullTokenPool(now, l)
 	}
-	return hs.byKey[k]
+	return hs.tokenPoolAt(now, k)
 }
 
 // chargeHandover charges what a former home reports as missing. The pool can go below
 // zero, as this node may have granted tokens already.
-func (hs *homes) chargeHandover(now time.Duration, pool *keyPool, from *peers.Peer, m rateCount) {
+func (hs *homes) chargeHandover(now time.Duration, pool *tokenPool, from *peers.Peer, m rateCount) {
 	if !m.isPartial {
 		pool.startServing()
 	}
@@ -156,7 +156,7 @@ func (m quotaCount) receive(now time.Duration, hs *homes, from *peers.Peer) {
 	isRepeated := hs.received.add(now, from, m.usage)
 	hs.mergeFormerRecord(now, m.asRecordOf(from))
 	taken := math.Round(m.missing)
-	pool := hs.byKey[m.key]
+	pool := hs.tokenPoolAt(now, m.key)
 	if home := hs.members.homeOf(m.key); home == hs.self || home == from { // the sender's farewell follows
 		mesh := hs.meshState(now)
 		pool = hs.poolOf(now, m.key, m.limit, 0, &mesh)
@@ -164,7 +164,7 @@ func (m quotaCount) receive(now time.Duration, hs *homes, from *peers.Peer) {
 	if pool == nil {
 		return
 	}
-	if !isRepeated || pool.phaseAt(now) == learning { // a repetition would undo the refunds since the first handover
+	if !isRepeated || pool.phase == learning { // a repetition would undo the refunds since the first handover
 		hs.adoptCount(now, pool, m)
 		pool.hasOwnUse = true
 		pool.bucket.tokens = min(pool.bucket.tokens, max(0, pool.capacity()-taken))
@@ -180,7 +180,7 @@ func (m quotaCount) receive(now time.Duration, hs *homes, from *peers.Peer) {
 func (m quotaCount) forward(now time.Duration, hs *homes, from, home *peers.Peer) []pendingHandover {
 	hs.mergeFormerRecord(now, m.asRecordOf(from))
 	m.seq = 0
-	if pool := hs.byKey[m.key]; pool != nil {
+	if pool := hs.tokenPoolAt(now, m.key); pool != nil {
 		m.seq = pool.charged
 	}
 	return append(hs.inheritedRecords(now, m.key, home), m.to(home.ID))

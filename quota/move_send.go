@@ -77,21 +77,20 @@ func (e *Engine) sendBatch(now time.Duration, batch handoverBatch) {
 func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pendingHandover) {
 	for _, k := range keys {
 		to := hs.members.homeOf(k)
-		pool := hs.byKey[k]
-		var more []pendingHandover
-		switch {
+		pool := hs.poolAt(now, k)
+		switch tokens, hasTokens := pool.(*tokenPool); {
 		case pool == nil:
 		case to == hs.self:
-			if hs.members.WasAlone && !pool.isMoving(now) { // the mesh may know more of the key
-				pool.stepBack()
+			if hs.members.WasAlone && !pool.base().isMoving(now) { // the mesh may know more of the key
+				pool.base().deactivate()
 			}
-		case pool.limit.kind() == concurrencyLimit: // the new home asks the nodes which slots they use
+		case hasTokens:
+			more := hs.handOverTokens(now, k, tokens, to, m)
+			m.sent += len(more)
+			all = append(all, more...)
+		default: // the new home asks the nodes which slots they use
 			hs.forgetPool(k)
-		default:
-			more = hs.handOverTokens(now, k, pool, to, m)
 		}
-		m.sent += len(more)
-		all = append(all, more...)
 	}
 	return all
 }
@@ -100,7 +99,7 @@ func (hs *homes) handOver(now time.Duration, keys []Key, m *move) (all []pending
 func (hs *homes) handOverTokens(
 	now time.Duration,
 	k Key,
-	pool *keyPool,
+	pool *tokenPool,
 	to *peers.Peer,
 	m *move,
 ) (all []pendingHandover) {
@@ -123,10 +122,12 @@ func (hs *homes) handOverTokens(
 
 // isMoving reports whether the count of a rate limit has just been handed over. It then follows the key to any further
 // home, even if this node has never been the home.
-func (pool *keyPool) isMoving(now time.Duration) bool { return now < pool.recovery().handoversUntil }
+func (pool *basePool) isMoving(now time.Duration) bool {
+	return now < pool.deadlines.get().handoversUntil
+}
 
-func (pool *keyPool) noteMove(now time.Duration) {
-	pool.startRecovery().handoversUntil = now + moveTime
+func (pool *basePool) noteMove(now time.Duration) {
+	pool.deadlines.edit().handoversUntil = now + moveTime
 }
 
 // inheritedRecords returns the recent records of the earlier homes of a long quota. This node's handover includes their
@@ -143,10 +144,10 @@ func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peers.Peer) (all
 
 // giveUp returns the handover of a rate limit's pool, and deletes the pool. The pool of a long quota stays:
 // see markHandedOver.
-func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) usage {
+func (hs *homes) giveUp(now time.Duration, k Key, pool *tokenPool) usage {
 	mesh := hs.meshState(now)
 	pool.fillPool(now, pool.budget(&mesh))
-	handover := usage{key: k, limit: pool.limit, isPartial: pool.phaseAt(now) != serving}
+	handover := usage{key: k, limit: pool.limit, isPartial: pool.phase != serving}
 	if pool.limit.durable() {
 		if hs.self.HasRetired() { // the new home may exit before it has passed the count on
 			pool.noteMove(now)
@@ -163,7 +164,7 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) usage {
 		return handover
 	}
 	delete(hs.byKey, k)
-	if pool.recovery().othersPart == 0 { // a partition may have begun since the last report
+	if pool.split.get().othersPart == 0 { // a partition may have begun since the last report
 		pool.divideBurst(&mesh)
 	}
 	includesLostCount := pool.handsOverLostCount(hs.members.homeOf(k))
@@ -189,7 +190,7 @@ func (hs *homes) giveUp(now time.Duration, k Key, pool *keyPool) usage {
 
 // chargeLeases counts the leased tokens of a long quota as used, so that the handover and the last record include them.
 // It takes back the leases whose use the new home charges.
-func (hs *homes) chargeLeases(k Key, pool *keyPool) {
+func (hs *homes) chargeLeases(k Key, pool *tokenPool) {
 	for i := range pool.holders {
 		holder := &pool.holders[i]
 		if holder.tokens < 1-epsilon {
@@ -215,7 +216,7 @@ func (hs *homes) nextHandoverSeq(now time.Duration) int64 {
 // leasedTokens returns the tokens of the leases that the new home does not adopt. It charges what the nodes have used
 // of them, so a handover must not charge these tokens too. In an orderly change these are all leases, so that unused
 // tokens are not lost. Otherwise they are the leases without a rate.
-func (pool *keyPool) leasedTokens(now time.Duration, orderly bool) (tokens float64) {
+func (pool *tokenPool) leasedTokens(now time.Duration, orderly bool) (tokens float64) {
 	for i := range pool.holders {
 		if holder := &pool.holders[i]; orderly || holder.rate == 0 {
 			tokens += max(0, holder.outstanding(now))

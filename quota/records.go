@@ -145,7 +145,7 @@ func (e *Engine) appendRecords(now time.Duration, wallTime time.Time, keys map[K
 }
 
 // noteCharge notes that a pool needs a new record.
-func (hs *homes) noteCharge(k Key, pool *keyPool) {
+func (hs *homes) noteCharge(k Key, pool *tokenPool) {
 	pool.hasOwnUse = true
 	if pool.limit.Monthly {
 		hs.chargedAt[k] = pool.lastReport
@@ -229,7 +229,7 @@ func (e *Engine) MergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 // recordSum has the home write a new record if its pool has counted more than any record shows. After a partition, only
 // the pool has the sum of what both sides have used, but the next home would go by the largest record.
 func (hs *homes) recordSum(now time.Duration, k Key) {
-	pool := hs.byKey[k]
+	pool := hs.tokenPoolAt(now, k)
 	if pool == nil || !pool.hasOwnUse || hs.members.homeOf(k) != hs.self {
 		return
 	}
@@ -255,7 +255,7 @@ func (hs *homes) newRecord(now time.Duration, wallTime time.Time, k Key) (r Reco
 
 // currentRecord returns what the record of k would be now; false if k needs none.
 func (hs *homes) currentRecord(now time.Duration, wallTime time.Time, k Key) (r Record, ok bool) {
-	pool := hs.byKey[k]
+	pool := hs.tokenPoolAt(now, k)
 	if pool == nil || (pool.limit.Monthly && !hs.needsHint(now, k, pool)) {
 		return r, false
 	}
@@ -278,7 +278,7 @@ func (hs *homes) currentRecord(now time.Duration, wallTime time.Time, k Key) (r 
 }
 
 // takenToRecord returns the Taken of a pool's next record.
-func (pool *keyPool) takenToRecord(now time.Duration) float64 {
+func (pool *tokenPool) takenToRecord(now time.Duration) float64 {
 	if pool.limit.Monthly {
 		return pool.count(now)
 	}
@@ -310,14 +310,14 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 		taken = max(0, taken-hs.records.taken(r.Key, wallTime, l))
 	}
 	old, added := hs.records.merge(r)
-	if pool := hs.byKey[r.Key]; added && pool != nil {
+	if pool := hs.tokenPoolAt(now, r.Key); added && pool != nil {
 		mesh := hs.meshState(now)
 		pool.fillPool(now, pool.budget(&mesh))
 		left := pool.bucket.tokens - min(taken, float64(r.Charged-old.Charged))
 		pool.bucket.tokens = max(0, left)
 		// After a partition, records arrive before the reserve returns.
-		if rec := pool.recovering; rec != nil && left < 0 {
-			rec.reserved = max(0, rec.reserved+left)
+		if split := pool.split.value; split != nil && left < 0 {
+			split.reserved = max(0, split.reserved+left)
 		}
 	}
 	return added
@@ -325,8 +325,8 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 
 // restorePool sets the new pool of a long quota from the records or the ledger. Such a pool never starts empty because
 // of a crash: it would take hours to refill.
-func (hs *homes) restorePool(now time.Duration, k Key, pool *keyPool, mesh *meshState) {
-	pool.recovering = nil
+func (hs *homes) restorePool(now time.Duration, k Key, pool *tokenPool, mesh *meshState) {
+	pool.deadlines.clear()
 	pool.bucket = bucket{pool.limit.Burst, now}
 	if !hs.wallClock.wallTime.IsZero() {
 		pool.bucket.tokens -= hs.knownUse(now, k, pool.limit)
@@ -338,21 +338,21 @@ func (hs *homes) restorePool(now time.Duration, k Key, pool *keyPool, mesh *mesh
 }
 
 // taken returns how many tokens of a long quota are used, which can be more than the burst.
-func (pool *keyPool) taken(now time.Duration) float64 {
+func (pool *tokenPool) taken(now time.Duration) float64 {
 	return pool.capacity() - pool.bucket.tokens + pool.surplus(now) + pool.movingOverdraft(now)
 }
 
 // surplus returns how many tokens were used beyond a lowered burst. They count again if the limit is raised.
-func (pool *keyPool) surplus(now time.Duration) float64 {
-	rec := pool.recovery()
-	return rec.surplus.at(now)
+func (pool *tokenPool) surplus(now time.Duration) float64 {
+	excess := pool.excess.get()
+	return excess.surplus.at(now)
 }
 
 // noteSurplus takes over the surplus of a former home.
-func (pool *keyPool) noteSurplus(now time.Duration, tokens float64) {
+func (pool *tokenPool) noteSurplus(now time.Duration, tokens float64) {
 	if tokens > pool.surplus(now) {
-		pool.startRecovery().surplus = overdraft{tokens: tokens, until: now + pool.limit.refillTime(tokens)}
-		pool.recovering.hasMovedExcess = true
+		pool.excess.edit().surplus = overdraft{tokens: tokens, until: now + pool.limit.refillTime(tokens)}
+		pool.excess.edit().hasMovedExcess = true
 	}
 }
 

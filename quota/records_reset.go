@@ -67,7 +67,7 @@ func (hs *homes) voidRecords(k Key) {
 	own := hs.ownRecord(k)
 	delete(hs.unrecorded, k)
 	delete(hs.dueRecords, k)
-	if pool := hs.byKey[k]; pool != nil && own.Home != 0 && !hs.predatesReset(&own) {
+	if pool, ok := hs.byKey[k].(*tokenPool); ok && own.Home != 0 && !hs.predatesReset(&own) {
 		pool.charged++ // a record replaces another only if its count is higher
 		hs.unrecorded[k] = struct{}{}
 	}
@@ -81,8 +81,8 @@ func (hs *homes) voidRecords(k Key) {
 
 // refillPool leaves out only the leased tokens, and what other homes have recorded since the reset.
 func (hs *homes) refillPool(now time.Duration, k Key) {
-	pool := hs.byKey[k]
-	if pool == nil || pool.limit.kind() == concurrencyLimit {
+	pool := hs.tokenPoolAt(now, k)
+	if pool == nil {
 		return
 	}
 	pool.forgetDebts()
@@ -93,12 +93,14 @@ func (hs *homes) refillPool(now time.Duration, k Key) {
 }
 
 // forgetDebts clears all that a pool lacks outside its bucket.
-func (pool *keyPool) forgetDebts() {
-	if rec := pool.recovering; rec != nil {
-		rec.overdraft = overdraft{}
-		rec.surplus = overdraft{}
-		rec.reserved = 0
-		rec.localShare = 1 // the next report divides the burst again
+func (pool *tokenPool) forgetDebts() {
+	if excess := pool.excess.value; excess != nil {
+		excess.overdraft = overdraft{}
+		excess.surplus = overdraft{}
+	}
+	if split := pool.split.value; split != nil {
+		split.reserved = 0
+		split.ownPart = 0 // the next report divides the burst again
 	}
 }
 

@@ -8,14 +8,24 @@ import (
 	"github.com/meshgw/meshgw/quota/wire"
 )
 
-// A slotPool is the pool of a concurrency limit. It shares its holders, phase and budget with the pools of tokens, and
-// has all methods that apply only to slots. A holder's rate is its leased slots, charged is what it uses, and demand is
-// what it wants. In a queue, its tokens say how far it is behind: see updateLead.
-type slotPool struct{ *keyPool }
+// A slotPool is the pool of a concurrency limit. A holder's rate is its leased slots, charged is what it uses, and
+// demand is what it wants. In a queue, its tokens say how far it is behind: see updateLead.
+type slotPool struct {
+	basePool
+	shortSince time.Duration // since when the reported needs exceed the limit; zero if they don't
+}
 
-// slots returns the pool as a slotPool. ok is false if the pool is nil or has tokens.
-func (pool *keyPool) slots() (slots slotPool, ok bool) {
-	return slotPool{pool}, pool != nil && pool.limit.Slots > 0
+// rescale only replaces the limit. The nodes give excess slots back as their requests end: see excessSlots.
+func (pool *slotPool) rescale(_ time.Duration, to *Limit, _ *meshState) { pool.limit = to }
+
+// evictionCost is zero, because a pool without users has nothing to remember.
+func (pool *slotPool) evictionCost(now time.Duration, mesh *meshState) (cost float64, ok bool) {
+	pool.expireLeases(now, mesh)
+	return 0, !pool.hasUsers()
+}
+
+func (pool *slotPool) isBusy() bool {
+	return pool.demand+pool.outside.get().silentRate > lightUseShare*float64(pool.limit.Slots)
 }
 
 // answerSlotReport is answer for a concurrency limit.
@@ -28,36 +38,40 @@ func (hs *homes) answerSlotReport(
 ) (g wire.Grant, recall peers.ID, ok bool) {
 	k := Key(r.Key)
 	if hs.byKey[k] == nil && hs.makeRoom(now) {
-		hs.byKey[k] = newSlotPool(now, l, inheritedLease(r), mesh).keyPool
+		hs.byKey[k] = newSlotPool(now, l, inheritedLease(r), mesh)
 	}
-	pool, ok := hs.byKey[k].slots()
-	if !ok {
+	pool := hs.slotPoolAt(now, k)
+	if pool == nil {
 		return g, 0, false
 	}
-	hs.takeOver(now, k, pool.keyPool)
+	hs.takeOverSlots(now, k, pool)
 	g, recall, ok = pool.applySlotReport(now, from.Process, r, mesh)
-	hs.watchIfBusy(now, pool.keyPool)
+	hs.watchIfBusy(now, pool)
 	return g, recall, ok
 }
 
 // newSlotPool returns the pool of a key whose home this node has just become. claim is what a former home has leased to
 // the first node that reports. If that home could not hand over, its other leases may be in use too.
-func newSlotPool(now time.Duration, l *Limit, claim float64, mesh *meshState) slotPool {
-	pool := slotPool{fullKeyPool(now, l)}
+func newSlotPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *slotPool {
+	pool := new(slotPool)
+	pool.init(now, l)
 	if (claim > 0 && !mesh.changesInOrder) || !mesh.noRecentFailure {
-		pool.startRecovery().oldLeasesUntil = now + leaseTTL
+		pool.deadlines.edit().oldLeasesUntil = now + leaseTTL
 	}
 	return pool
 }
 
 // applySlotReport is applyReport for a concurrency limit.
-func (pool slotPool) applySlotReport(
+func (pool *slotPool) applySlotReport(
 	now time.Duration,
 	from peers.Process,
 	r *wire.Report,
 	mesh *meshState,
 ) (g wire.Grant, recall peers.ID, ok bool) {
-	holder, _ := pool.acceptReport(now, from, r, mesh)
+	if pool.isNewPeriod(now, mesh) {
+		pool.expireLeases(now, mesh)
+	}
+	holder := pool.acceptReport(now, from, r, mesh)
 	if holder == nil {
 		return g, 0, false
 	}
@@ -81,7 +95,7 @@ func (pool slotPool) applySlotReport(
 	} else {
 		holder.tokens = 0
 		passed = 0
-		if inheritedLease(r) > 0 && pool.phaseAt(now) != learning {
+		if inheritedLease(r) > 0 && pool.phase != learning {
 			pool.startLearning(now, now+leaseTTL) // another node has been the home meanwhile
 		}
 	}
@@ -92,9 +106,9 @@ func (pool slotPool) applySlotReport(
 	pool.updateLearning(now, mesh)
 	want := float64(r.Want)
 	switch {
-	case pool.phaseAt(now) == learning:
+	case pool.phase == learning:
 		want = 0
-	case now < pool.recovery().oldLeasesUntil: // slots of the former home's leases may be in use
+	case now < pool.deadlines.get().oldLeasesUntil: // slots of the former home's leases may be in use
 		want = min(want, max(r.Claim, math.Floor(budget/float64(mesh.known))))
 	}
 	g = wire.Grant{Key: r.Key, Seq: r.Seq, Count: r.Count}
@@ -115,8 +129,8 @@ func (pool slotPool) applySlotReport(
 	}
 	pool.leasedRate += holder.rate
 	g.Rate = holder.rate
-	g.Tokens = min(g.Tokens, -pool.excessSlots(now, holder, budget))
-	if pool.phaseAt(now) != learning && !pool.usedUp {
+	g.Tokens = min(g.Tokens, -pool.excessSlots(holder, budget))
+	if pool.phase != learning && !pool.usedUp {
 		g.Level = pool.slotLevel(budget)
 	}
 	return g, recall, true
@@ -125,17 +139,17 @@ func (pool slotPool) applySlotReport(
 // excessSlots returns a holder's part of the slots by which the leases exceed the budget, for example after the limit
 // was lowered. The holder gives them back as its requests end. While the requests fit into the budget, the result is
 // zero, because askForSlots then gets enough spare slots back.
-func (pool slotPool) excessSlots(now time.Duration, holder *leaseholder, budget float64) float64 {
+func (pool *slotPool) excessSlots(holder *leaseholder, budget float64) float64 {
 	excess := pool.leasedRate - math.Ceil(max(0, budget))
 	isScarce := pool.usedUp || (pool.limit.queues() && pool.demand > budget)
-	if excess <= 0 || !isScarce || pool.phaseAt(now) == learning {
+	if excess <= 0 || !isScarce || pool.phase == learning {
 		return 0
 	}
 	return math.Ceil(excess * holder.rate / pool.leasedRate)
 }
 
 // slotLevel returns the part of the limit that no request uses or is about to use.
-func (pool slotPool) slotLevel(budget float64) float64 {
+func (pool *slotPool) slotLevel(budget float64) float64 {
 	needed, unmet := pool.slotNeeds()
 	return min(max(0, (budget-needed+unmet)/float64(pool.limit.Slots)), 1)
 }
@@ -160,7 +174,7 @@ func (holder *leaseholder) noteSlotReport(now time.Duration, r *wire.Report, que
 func (holder *leaseholder) need() float64 { return float64(holder.charged) + float64(holder.waiting) }
 
 // slotNeeds returns how many slots all holders need, and how many of these are not leased.
-func (pool slotPool) slotNeeds() (needed, unmet float64) {
+func (pool *slotPool) slotNeeds() (needed, unmet float64) {
 	for i := range pool.holders {
 		if holder := &pool.holders[i]; holder.leased {
 			needed += holder.need()
@@ -174,32 +188,30 @@ func (pool slotPool) slotNeeds() (needed, unmet float64) {
 // that, because the client may have moved its requests from one node to another. So only the reports count that
 // were sent after the shortage began, and askForSlots has the other holders report again. The slots of a silent node
 // don't count while the pool learns, because that node may be about to report how many of them it needs.
-func (pool slotPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder, budget float64, mesh *meshState) {
+func (pool *slotPool) updateSlotsUsedUp(now time.Duration, reporter *leaseholder, budget float64, mesh *meshState) {
 	if needed, _ := pool.slotNeeds(); needed <= budget {
 		pool.usedUp = false
-		if pool.recovering != nil {
-			pool.recovering.shortSince = 0
-		}
+		pool.shortSince = 0
 		return
 	}
-	if rec := pool.startRecovery(); rec.shortSince == 0 {
-		rec.shortSince = now
+	if pool.shortSince == 0 {
+		pool.shortSince = now
 	}
 	confirmed := 0.0
 	for i := range pool.holders {
 		switch holder := &pool.holders[i]; {
 		case holder == reporter, holder.leased && !pool.isOutdated(holder, mesh):
 			confirmed += holder.need()
-		case holder.silent && pool.phaseAt(now) == learning:
+		case holder.silent && pool.phase == learning:
 			confirmed -= holder.rate
 		}
 	}
-	pool.usedUp = pool.usedUp || (confirmed > budget && now >= pool.recovery().shortSince+pool.timeToConfirm(mesh))
+	pool.usedUp = pool.usedUp || (confirmed > budget && now >= pool.shortSince+pool.timeToConfirm(mesh))
 }
 
 // timeToConfirm returns how long a shortage must last before the key counts as used up. Several holders never report
 // at the same moment, so a client with short requests can appear in more than one of the latest reports.
-func (pool slotPool) timeToConfirm(mesh *meshState) (longest time.Duration) {
+func (pool *slotPool) timeToConfirm(mesh *meshState) (longest time.Duration) {
 	if pool.liveHolders < 2 {
 		return 0
 	}
@@ -213,15 +225,15 @@ func (pool slotPool) timeToConfirm(mesh *meshState) (longest time.Duration) {
 }
 
 // isOutdated reports whether a holder's last report may have been sent before the present shortage began.
-func (pool slotPool) isOutdated(holder *leaseholder, mesh *meshState) bool {
-	since := pool.recovery().shortSince
+func (pool *slotPool) isOutdated(holder *leaseholder, mesh *meshState) bool {
+	since := pool.shortSince
 	p := mesh.peers.Get(holder.node)
 	return since != 0 && p != nil && holder.reportedAt < since+p.RoundTrip.Mean()
 }
 
 // slotsFor returns how many slots a holder gets that wants some, if its lease has been taken back. The needs of all
 // holders come before spare slots.
-func (pool slotPool) slotsFor(holder *leaseholder, want, budget, reserve float64) float64 {
+func (pool *slotPool) slotsFor(holder *leaseholder, want, budget, reserve float64) float64 {
 	needed, unmet := pool.slotNeeds()
 	need := holder.need()
 	free := math.Floor(budget - reserve - pool.leasedRate)
@@ -248,8 +260,9 @@ func (mesh *meshState) keepsSlots(now time.Duration, holder *leaseholder) bool {
 	}
 }
 
-// releaseSilentSlots is releaseSilent for a concurrency limit. Slots that were in use are held back for longer than a rate.
-func (pool slotPool) releaseSilentSlots(now time.Duration, mesh *meshState) {
+// expireLeases ends the overdue leases. Slots that were in use are held back for longer than a rate is.
+func (pool *slotPool) expireLeases(now time.Duration, mesh *meshState) {
+	pool.silenceOverdue(now, mesh)
 	undecided := pool.awaitsSilentHolders(now, mesh)
 	for i := range pool.holders {
 		switch holder := &pool.holders[i]; {
@@ -263,4 +276,5 @@ func (pool slotPool) releaseSilentSlots(now time.Duration, mesh *meshState) {
 			holder.forgetSilence()
 		}
 	}
+	pool.forgetPast(now)
 }

@@ -14,8 +14,8 @@ import (
 // A suspect node is unlikely to answer. The pool waits for it only for transitTime, so that waiting requests do not
 // time out. That does not apply to a node that is known to use slots, because its lease may cover more of them.
 // A draining node gets the same short time, because it may have exited.
-func (pool slotPool) updateLearning(now time.Duration, mesh *meshState) {
-	waitsForSuspects := now < pool.recovery().learningSince+transitTime
+func (pool *slotPool) updateLearning(now time.Duration, mesh *meshState) {
+	waitsForSuspects := now < pool.deadlines.get().learningSince+transitTime
 	isAwaited := func(p *peers.Peer) bool {
 		holder := pool.holderOf(p.ID)
 		isSilent := holder != nil && holder.silent
@@ -23,10 +23,10 @@ func (pool slotPool) updateLearning(now time.Duration, mesh *meshState) {
 	}
 	isDraining := func(p *peers.Peer) bool { // a node that has been quiet for longer has probably exited
 		return waitsForSuspects &&
-			pool.recovery().learningSince < p.HeardAt()+slowReportGap+mesh.period &&
+			pool.deadlines.get().learningSince < p.HeardAt()+slowReportGap+mesh.period &&
 			pool.awaitsReportOf(p)
 	}
-	if pool.phaseAt(now) != learning || mesh.meetsNodes {
+	if pool.phase != learning || mesh.meetsNodes {
 		return
 	}
 	if !slices.ContainsFunc(mesh.live, isAwaited) && !slices.ContainsFunc(mesh.draining, isDraining) {
@@ -35,13 +35,13 @@ func (pool slotPool) updateLearning(now time.Duration, mesh *meshState) {
 }
 
 // awaitsReportOf reports whether a node has not reported since the pool began to learn.
-func (pool slotPool) awaitsReportOf(p *peers.Peer) bool {
+func (pool *slotPool) awaitsReportOf(p *peers.Peer) bool {
 	holder := pool.holderOf(p.ID)
-	return holder == nil || holder.silent || holder.reportedAt < pool.recovery().learningSince
+	return holder == nil || holder.silent || holder.reportedAt < pool.deadlines.get().learningSince
 }
 
 // holderOf returns the leaseholder of a node, or nil.
-func (pool slotPool) holderOf(node peers.ID) *leaseholder {
+func (pool *slotPool) holderOf(node peers.ID) *leaseholder {
 	i, ok := slices.BinarySearchFunc(pool.holders, node, func(holder leaseholder, n peers.ID) int {
 		return cmp.Compare(holder.node, n)
 	})
@@ -52,13 +52,13 @@ func (pool slotPool) holderOf(node peers.ID) *leaseholder {
 }
 
 // askAboutSlots is askAround for a concurrency limit. A learning pool asks all nodes that have not reported yet.
-func (e *Engine) askAboutSlots(now time.Duration, k Key, pool slotPool) (asked bool) {
-	if pool.phaseAt(now) != learning {
+func (e *Engine) askAboutSlots(now time.Duration, k Key, pool *slotPool) (asked bool) {
+	if pool.phase != learning {
 		return e.askForSlots(now, k, pool)
 	}
 	for _, p := range slices.Concat(e.homes.members.Live, e.homes.members.Draining) {
 		if pool.awaitsReportOf(p) {
-			e.inquire(now, p, k, pool.keyPool)
+			e.inquire(now, p, k, &pool.basePool)
 			asked = true
 		}
 	}
@@ -67,14 +67,14 @@ func (e *Engine) askAboutSlots(now time.Duration, k Key, pool slotPool) (asked b
 
 // askForSlots gets slots back if holders lack some, or if more slots are promised than there are. It recalls
 // spare slots first. Standing shares are only taken if the spare slots can't be enough.
-func (e *Engine) askForSlots(now time.Duration, k Key, pool slotPool) (asked bool) {
+func (e *Engine) askForSlots(now time.Duration, k Key, pool *slotPool) (asked bool) {
 	mesh := e.homes.meshState(now)
 	reserve := pool.standingReserve(&mesh)
 	room := pool.budget(&mesh) - reserve + pool.sharesOutsideBudget(&mesh)
 	needed, unmet := pool.slotNeeds()
 	// While the fraction rises, the budget still leaves out the shares of the nodes that have just returned.
 	if mesh.fractionRising && unmet == 0 {
-		room = float64(pool.limit.Slots) - pool.recovery().silentRate - reserve
+		room = float64(pool.limit.Slots) - pool.outside.get().silentRate - reserve
 	}
 	if pool.leasedRate+unmet <= room { // the free slots are enough
 		return false
@@ -98,7 +98,7 @@ func (e *Engine) askForSlots(now time.Duration, k Key, pool slotPool) (asked boo
 		isSilent := holder != nil && holder.silent
 		hasLease := holder != nil && holder.leased
 		if isSilent || (reserve > 0 && !hasLease) {
-			e.inquire(now, p, k, pool.keyPool)
+			e.inquire(now, p, k, &pool.basePool)
 			asked = true
 		}
 	}

@@ -11,8 +11,8 @@ import (
 // offerSlots leases free slots to the nodes at which requests wait, after a report on k was answered. An offer is a
 // second answer to a node's last report. Waiting for its next report would take up to another round trip.
 func (e *Engine) offerSlots(now time.Duration, k Key, members *membership) {
-	pool, ok := e.homes.byKey[k].slots()
-	if !ok || pool.phaseAt(now) == learning || now < pool.recovery().oldLeasesUntil {
+	pool := e.homes.slotPoolAt(now, k)
+	if pool == nil || pool.phase == learning || now < pool.deadlines.get().oldLeasesUntil {
 		return
 	}
 	mesh := e.homes.meshState(now)
@@ -31,7 +31,7 @@ func (e *Engine) offerSlots(now time.Duration, k Key, members *membership) {
 
 // nextOffer leases free slots to one node that lacks some. node is 0 if there is no slot, or no such node. A node that
 // has not reported since heardSince may be dead, and gets none.
-func (pool slotPool) nextOffer(k Key, mesh *meshState, heardSince time.Duration) (node peers.ID, g wire.Grant) {
+func (pool *slotPool) nextOffer(k Key, mesh *meshState, heardSince time.Duration) (node peers.ID, g wire.Grant) {
 	budget := pool.budget(mesh)
 	if pool.limit.queues() {
 		return pool.offerInTurn(k, budget, heardSince)

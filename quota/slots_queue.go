@@ -23,7 +23,7 @@ func (e *entry) isQueue() bool { return e.hasWaiters() && e.limit.queues() }
 //
 // A holder whose requests have only just begun to wait starts level with the holder that is furthest behind. Otherwise it would
 // have to pay for slots that the others missed before it came, for example while a new home held slots back.
-func (pool slotPool) updateLead(holder *leaseholder, had float64, passed time.Duration, budget float64, wasIdle bool) {
+func (pool *slotPool) updateLead(holder *leaseholder, had float64, passed time.Duration, budget float64, wasIdle bool) {
 	switch {
 	case pool.demand <= budget:
 		holder.tokens = 0
@@ -43,7 +43,7 @@ func (pool slotPool) updateLead(holder *leaseholder, had float64, passed time.Du
 
 // tolerance returns by how much a holder may be behind another holder before that one has to give up a slot. A holder whose part
 // is less than one slot falls behind slowly, so its tolerance is smaller in proportion.
-func (pool slotPool) tolerance(holder *leaseholder, budget float64) float64 {
+func (pool *slotPool) tolerance(holder *leaseholder, budget float64) float64 {
 	if pool.demand <= budget {
 		return maxLead
 	}
@@ -52,7 +52,7 @@ func (pool slotPool) tolerance(holder *leaseholder, budget float64) float64 {
 
 // partOf returns how many slots a holder should have: what it wants or, if there are too few for all, its part of them,
 // rounded up.
-func (pool slotPool) partOf(holder *leaseholder, budget float64) float64 {
+func (pool *slotPool) partOf(holder *leaseholder, budget float64) float64 {
 	if pool.demand <= budget {
 		return float64(holder.demand)
 	}
@@ -60,7 +60,7 @@ func (pool slotPool) partOf(holder *leaseholder, budget float64) float64 {
 }
 
 // missing returns how many slots a holder has less than its part.
-func (pool slotPool) missing(holder *leaseholder, budget float64) float64 {
+func (pool *slotPool) missing(holder *leaseholder, budget float64) float64 {
 	if !holder.leased {
 		return 0
 	}
@@ -69,7 +69,7 @@ func (pool slotPool) missing(holder *leaseholder, budget float64) float64 {
 
 // divideQueue returns how many slots a holder gets that wants some and keeps others. Of these it owes some to other
 // nodes: it gives them back as soon as its requests end. crowded is set if others have too few.
-func (pool slotPool) divideQueue(holder *leaseholder, want, kept, budget float64) (slots, owed float64, crowded bool) {
+func (pool *slotPool) divideQueue(holder *leaseholder, want, kept, budget float64) (slots, owed float64, crowded bool) {
 	part := pool.partOf(holder, budget)
 	free := math.Floor(budget-pool.leasedRate) - kept
 	late := false
@@ -101,7 +101,7 @@ func (pool slotPool) divideQueue(holder *leaseholder, want, kept, budget float64
 }
 
 // offerInTurn is nextOffer for a queue. It leases one free slot to the node that is furthest behind.
-func (pool slotPool) offerInTurn(k Key, budget float64, heardSince time.Duration) (node peers.ID, g wire.Grant) {
+func (pool *slotPool) offerInTurn(k Key, budget float64, heardSince time.Duration) (node peers.ID, g wire.Grant) {
 	if budget-pool.leasedRate < 1 {
 		return 0, g
 	}

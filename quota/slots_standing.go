@@ -148,7 +148,7 @@ func (s *slotLease) hasCededShare() bool { return s != nil && s.retained < s.sha
 
 // standingReserve returns how many slots the home must keep for the nodes that have no lease. The budget already
 // leaves out the shares of the nodes that can't be reached.
-func (pool slotPool) standingReserve(mesh *meshState) float64 {
+func (pool *slotPool) standingReserve(mesh *meshState) float64 {
 	share := pool.limit.standingShare(mesh.known)
 	if share == 0 {
 		return 0
@@ -164,7 +164,7 @@ func (pool slotPool) standingReserve(mesh *meshState) float64 {
 
 // sharesOutsideBudget returns how many of the leased slots are the standing shares of nodes that count as unreachable.
 // At the end of a partition, the reports of such nodes arrive before the budget includes their shares again.
-func (pool slotPool) sharesOutsideBudget(mesh *meshState) (slots float64) {
+func (pool *slotPool) sharesOutsideBudget(mesh *meshState) (slots float64) {
 	share := float64(pool.limit.standingShare(mesh.known))
 	for i := range pool.holders {
 		if holder := &pool.holders[i]; holder.leased && mesh.peers.IsCutOff(holder.node) {

@@ -118,11 +118,14 @@ func (e *Engine) homeStatus(now time.Duration) []HomeStatus {
 	defer e.loopMu.Unlock()
 	all := make([]HomeStatus, 0, len(e.homes.byKey))
 	steps := 0
-	for k, pool := range e.homes.byKey {
+	for k, either := range e.homes.byKey {
 		e.letOthersIn(&steps)
-		s := HomeStatus{Key: k, Limit: pool.limit, Pool: pool.bucket.tokens, Charged: pool.charged}
-		if pool.limit.Slots == 0 {
-			s.Used = pool.used(now)
+		pool := either.base()
+		s := HomeStatus{Key: k, Limit: pool.limit}
+		if tokens, ok := either.(*tokenPool); ok {
+			s.Pool = tokens.bucket.tokens
+			s.Charged = tokens.charged
+			s.Used = tokens.used(now)
 		}
 		if pool.limit.Monthly {
 			s.Used = e.homes.used(now, k, pool.limit)
@@ -143,7 +146,7 @@ func (e *Engine) homeStatus(now time.Duration) []HomeStatus {
 }
 
 // used returns how many tokens are missing from the pool. It does not change the pool.
-func (pool *keyPool) used(now time.Duration) float64 {
+func (pool *tokenPool) used(now time.Duration) float64 {
 	b := pool.bucket
 	b.fill(now, pool.limit.Rate-pool.leasedRate, pool.capacity())
 	return pool.capacity() - b.tokens + pool.overdrawn(now) + pool.surplus(now)
@@ -167,7 +170,7 @@ func (e *Engine) Used(now time.Duration, wallTime time.Time, l *Limit, k Key) fl
 }
 
 func (hs *homes) used(now time.Duration, k Key, l *Limit) float64 {
-	if pool := hs.byKey[k]; pool != nil && hs.hasCount(now, k, pool) {
+	if pool := hs.tokenPoolAt(now, k); pool != nil && hs.hasCount(k, pool) {
 		return max(0, pool.used(now)-pool.leasedTokens(now, true), hs.counted(k, l))
 	}
 	return hs.knownUse(now, k, l)
