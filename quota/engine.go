@@ -33,6 +33,7 @@ type Engine struct {
 	outbox          outbox
 	move            move
 	handoverRetries []handoverBatch // by time
+	early           []earlyDatagram
 	heldCalls       []heldCall
 	lateCalls       []lateCall                // the oldest first
 	backlogUntil    time.Duration             // see ExcusePause

@@ -26,6 +26,7 @@ func (e *Engine) Poll(now time.Duration, out *Output) (next time.Duration) {
 	e.visitWoken(now, members)
 	e.visitDue(now, members)
 	e.endLingering(now)
+	e.expireEarly(now)
 	e.pingQuietNodes(now)
 	e.flush(now, out, members)
 	e.answerOwnReports(now, members)

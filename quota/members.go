@@ -47,6 +47,7 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 	crashed := e.peers.Update(now, all)
 	e.refreshMembership(now)
 	e.announceCrashes(crashed)
+	e.receiveEarly(now)
 }
 
 // namesSeveralRegions reports whether the members that have not left are in more than one region.

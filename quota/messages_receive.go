@@ -15,7 +15,10 @@ var ErrMalformed = wire.ErrMalformed
 func (e *Engine) Receive(now time.Duration, data []byte) error {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
-	now -= e.epoch
+	return e.receive(now-e.epoch, data)
+}
+
+func (e *Engine) receive(now time.Duration, data []byte) error {
 	h, msgs, invalid, err := wire.Decode(data, e.messages[:0])
 	e.stats.Malformed += uint64(invalid)
 	if err != nil {
@@ -27,6 +30,7 @@ func (e *Engine) Receive(now time.Duration, data []byte) error {
 	switch {
 	case from == nil || from == e.self:
 		e.stats.Strangers++
+		e.keepEarly(now, h, data)
 		return nil
 	case h.Incarnation < from.Incarnation:
 		e.stats.Stale++
@@ -35,6 +39,7 @@ func (e *Engine) Receive(now time.Duration, data []byte) error {
 	from.NoteDatagram(now)
 	if h.Incarnation > from.Incarnation {
 		e.stats.Ahead++ // accepting a forged incarnation would lock out the real node
+		e.keepEarly(now, h, data)
 		return nil
 	}
 	e.receiveHoldings(now, msgs)
