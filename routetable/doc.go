@@ -8,6 +8,7 @@
 //   - route: a route and its actions.
 //   - keys: one row for each key of a route, which says where the key may be used.
 //   - match: finding the route of a request.
+//   - guards: what package guard needs to protect a path.
 //   - rewrite: changes to paths, headers and cookies.
 //   - template: texts with placeholders.
 //   - auth: credentials and access lists.
@@ -19,7 +20,8 @@
 // limit_compile.go has their compiled form. A file that would exceed 600 lines is split by topic.
 //
 // It is pure: it reads no file, clock or network. Of its subpackages, match finds the route of a
-// request, check has rules that many fields share, and canonical normalizes hosts and paths.
+// request, guard keeps requests from getting past guards, check has rules that many fields share, and canonical
+// normalizes hosts and paths.
 // routefile reads and writes route files, filesync decides how a watched file changes the table, and
 // replica keeps the table in sync between nodes.
 package routetable

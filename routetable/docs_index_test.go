@@ -26,6 +26,7 @@ func guides() []guide {
 	return []guide{
 		{"Routing", "routing.md", "routes"},
 		{"Which route answers", "routing.md#which-route-answers", ""},
+		{"Open a part of a protected path", "routing.md#open-a-part-of-a-protected-path", ""},
 		{"How paths are normalized", "routing.md#how-paths-are-normalized", ""},
 		{"Listeners", "routing.md#listeners", "listeners"},
 		{"Rewrites, redirects and headers", "rewrites.md", "upstreams.host_header"},

@@ -42,6 +42,7 @@ var KeySubjects = []KeySubject{
 		{"satisfy", "authentication.md", StepAccess, 7, Guard | InPolicy},
 		{"tenants", "authentication.md", StepAccess, 8, Guard | InPolicy},
 		{"plans", "sell-an-api.md", StepAccess, 9, Guard},
+		{"exempt_from", "routing.md#open-a-part-of-a-protected-path", NoStep, 0, EnvoyDirect | GRPCApplies},
 		{"cors", "cors-and-ip-lists.md", StepAccess, 4, GRPCIgnores},
 	}},
 	{"Limits and overload", []RouteKey{

@@ -111,7 +111,6 @@ func TestCaseDoesNotHideAGuard(t *testing.T) {
 			"/v1/ops": "guard", "/a/.git": "guard", "/ops": "site", "/v1": "site",
 		}},
 		{openSite + guardFor("match: [{path_regex: '/[^/]+/.*'}]"), "http", map[string]string{"/about": "site"}},
-		{openSite + guardFor("ignore_warnings: [trailing-slash], match: [{path_regex: '/users/.*'}]"), "http", map[string]string{"/users": "site"}},
 		{
 			openSite + guardFor("match: [{path_regex: '/users/.*'}]") + "- {name: list, upstream: app, match: [{path: /users}]}", "http",
 			map[string]string{"/users": "list"},
@@ -146,6 +145,38 @@ func TestCaseDoesNotHideAGuard(t *testing.T) {
 	}
 }
 
+func TestAnEndingDoesNotHideAGuardOrALimit(t *testing.T) {
+	t.Parallel()
+	const files = "- {name: site, files: {dir: /srv}}\n"
+	for routes, paths := range map[string]map[string]string{
+		openSite + keyedAdmin + "- {name: style, upstream: app, match: {path_prefix: /admin.css}}": {
+			"/admin.json": "admin", "/admin.json/": "admin", "/admin.html.gz": "admin", "/Admin.json": "400", "/admin.json;x": "400",
+			"/admin.css": "style", "/admin.css/": "style", "/admin-guide.html": "site", "/admin.d/x": "site",
+		},
+		openSite + guardFor("match: [{path: /metrics}, {path: /users/}, {path: /setup.php}]"): {
+			"/metrics/": "guard", "/metrics/x": "site", "/users": "guard", "/users.json": "guard", "/setup.php/x/y": "guard",
+		},
+		openSite + guardFor("match: [{path_regex: '/users/.*'}, {path_regex: '/orders/[0-9]+/'}, {path_regex: '/up/[^/]+'}]"): {
+			"/users.json": "guard", "/orders/7": "guard", "/orders/7.json": "guard", "/up/a.php/x": "guard", "/up/a/x": "site",
+		},
+		openSite + "- {name: login, upstream: app, limits: slow, match: {path: /login}}\nlimits: [{name: slow, rate: 1/s}]": {
+			"/LOGIN": "login", "/login/": "login", "/login.json": "login", "/logins": "site",
+		},
+		files + "- {name: inner, files: {dir: /srv/}, allow: 10.0.0.0/8, match: {path: /internal}}": {
+			"/internal.html": "400", "/internal/": "400", "/index.html": "site",
+		},
+		files + "- {name: maps, respond: {status: 404}, match: {path_regex: '.*[.]map'}}": {"/app.js.map.gz": "400", "/app.js.gz": "site"},
+		"- {name: site, upstream: other}\n" + keyedAdmin:                                  {"/admin.json": "site"},
+	} {
+		table := compile(t, decodeRoutes(t, routes).Spec)
+		for path, want := range paths {
+			if got := servedBy(table, requestOn("http", "a.test", path)); got != want {
+				t.Errorf("%s got %s, want %s, with\n%s", path, got, want, routes)
+			}
+		}
+	}
+}
+
 func TestARecompiledTableIgnoresTheCaseOfItsNewRoutes(t *testing.T) {
 	t.Parallel()
 	all := decodeRoutes(t, keyedAdmin+guardFor("hosts: [a.test], match: [{path_prefix: /Billing}]")+openSite).Spec.Objects()
@@ -174,7 +205,7 @@ func TestIgnoringCaseDoesNotAllocate(t *testing.T) {
 	table := compile(t, decodeRoutes(t, openSite+keyedAdmin+
 		"- {name: shop, upstream: app, hosts: ['*.test'], match: [{path_prefix: /shop}]}\n"+
 		guardFor("match: [{path_regex: '/Users/[0-9]+'}]")).Spec)
-	for _, path := range []string{"/", "/Blog/ReadMe", "/SHOP/cart", "/admin/Users", "/Users/me", "/blog/", "/users"} {
+	for _, path := range []string{"/", "/Blog/ReadMe", "/SHOP/cart", "/admin/Users", "/Users/me", "/blog/", "/users", "/users/me.json"} {
 		r := requestOn("http", "a.test", path)
 		hit, _ := table.Match(&r)
 		if n := testing.AllocsPerRun(100, func() { table.ProtectedSpelling(&r, hit.Rule) }); n > 0 {
@@ -195,11 +226,13 @@ func drawSpelling(t *rapid.T, path string) string {
 		}
 	}
 	segments := strings.Split(string(spelled), "/")
+	if last := &segments[len(segments)-1]; *last != "" {
+		*last += rapid.SampledFrom([]string{"", "", ".json", ".png", ".json/", ".js.gz"}).Draw(t, "suffix")
+	}
 	segments[1] += rapid.SampledFrom([]string{"", "", ";x", ";ID=1"}).Draw(t, "parameter")
 	return strings.Join(segments, "/") + rapid.SampledFrom([]string{"", "", "", "%0A"}).Draw(t, "ending")
 }
 
-// The tables have none of the exceptions that the manual lists as deliberate.
 func TestATableIsRefusedOrNoSpellingGetsPastItsGuard(t *testing.T) {
 	t.Parallel()
 	accepted := 0
@@ -233,7 +266,7 @@ func TestATableIsRefusedOrNoSpellingGetsPastItsGuard(t *testing.T) {
 		table, _ := routetable.Compile(file.Spec)
 		for range 20 {
 			path := draw("path", "/admin", "/admin/", "/admin/users", "/admin/scan.png")
-			if match == "path_regex: /a.min" {
+			if match == "path_regex: /a.min" || match == "path: /admin" {
 				path = draw("path of the pattern", "/admin", "/admin/")
 			}
 			path = drawSpelling(t, path)

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/meshgw/meshgw/routetable"
@@ -21,47 +20,18 @@ func specOf(t *testing.T, text string) *routetable.Spec {
 	return file.Spec
 }
 
-func TestAClassWithPercentThatOpensACustomMethodIsReported(t *testing.T) {
-	t.Parallel()
-	const class = "path_regex: '/jobs/[a-z0-9%]+'"
-	for _, c := range []struct {
-		name, protected, open string
-		isReported            bool
-	}{
-		{"a protected route for everything", "priority: low", "match: {" + class + "}", true},
-		{"a protected prefix", "match: {path_prefix: /}", "match: {" + class + "}", true},
-		{"the same host", "hosts: a.test", "hosts: a.test, match: {" + class + "}", true},
-		{"a wildcard host", "hosts: '*.test'", "hosts: a.test, match: {" + class + "}", true},
-		{"a protected route without hosts", "priority: low", "hosts: a.test, match: {" + class + "}", true},
-		{"a class without %", "priority: low", "match: {path_regex: '/jobs/[a-z0-9]+'}", false},
-		{"a class that lists the colon", "priority: low", "match: {path_regex: '/jobs/[a-z0-9%:]+'}", false},
-		{"the cure", "priority: low", "match: {" + class + ", exclude: [{path_regex: '.*:.*'}]}", false},
-		{"another host", "hosts: b.test", "hosts: a.test, match: {" + class + "}", false},
-		{"another path", "match: {path_prefix: /admin}", "match: {" + class + "}", false},
-		{"a protected path that wins", "match: {path: '/jobs/7:cancel'}", "match: {" + class + "}", false},
-		{"a second match that takes the path", "priority: low", "match: [{" + class + "}, {path_prefix: /jobs}]", false},
-		{"a silent route", "priority: low", "ignore_warnings: bypassed, match: {" + class + "}", false},
-	} {
-		spec := specOf(t, fmt.Sprintf("routes: [{name: app, allow: 10.0.0.0/8, respond: {status: 200}, %s}, {name: public, respond: {status: 200}, %s}]", c.protected, c.open))
-		table := compile(t, spec)
-		for _, changed := range []string{"app", "public"} {
-			warnings := table.Bypassed(spec, func(id routetable.ID) bool { return id.Name == changed })
-			if got := strings.Contains(warnings.Brief(), "also matches a colon"); got != c.isReported {
-				t.Errorf("%s, after a change of %s: got %q", c.name, changed, warnings.Brief())
-			}
-		}
-	}
-}
-
 func TestAMatchThatIsProbablyNotMeantGetsAWarning(t *testing.T) {
 	t.Parallel()
 	for keys, want := range map[string][]string{
-		`match: {methods: "*"}`:                                 {"route/a literal-wildcard"},
-		`match: {path_prefix: ""}`:                              {"route/a empty-path"},
-		`match: [{path: /a}, {path: ""}]`:                       {"route/a empty-path"},
-		`match: {path_prefix: "", path: /a}`:                    nil,
-		`match: {path_prefix: ""}, ignore_warnings: empty-path`: nil,
-		`cors: {origins: "*", methods: "*"}`:                    nil,
+		`match: {methods: "*"}`:                                  {"route/a literal-wildcard"},
+		`match: {path_prefix: ""}`:                               {"route/a empty-path"},
+		`match: [{path: /a}, {path: ""}]`:                        {"route/a empty-path"},
+		`match: {path_prefix: "", path: /a}`:                     nil,
+		`match: {path_prefix: ""}, ignore_warnings: empty-path`:  nil,
+		`match: {path_regex: /a/.*, exclude: {path_prefix: /a}}`: {"route/a never-matches"},
+		`ignore_warnings: bypassed`:                              {"route/a no-effect"},
+		`ignore_warnings: trailing-slash`:                        {"route/a unknown-warning"},
+		`cors: {origins: "*", methods: "*"}`:                     nil,
 	} {
 		if got := warningsOf(t, "routes: [{name: a, respond: {status: 200}, "+keys+"}]"); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", keys, got, want)
@@ -84,8 +54,8 @@ routes:
 		if path, _ := table.ProtectedPath(get("a.test", "/login;x"), table.CompiledRoute("site")); (path != nil) != isSame {
 			t.Errorf("%s: the protected path is %q", other, path)
 		}
-		if got := warningsOf(t, text); slices.Contains(got, "route/metrics trailing-slash") != isSame {
-			t.Errorf("%s: got the warnings %q", other, got)
+		if path, _ := table.ProtectedSpelling(get("a.test", "/metrics/"), table.CompiledRoute("site")); (path != nil) != isSame {
+			t.Errorf("%s: the protected spelling is %q", other, path)
 		}
 	}
 }

@@ -28,6 +28,11 @@ func (v *validator) route(r *Route) {
 			v.errorf(field, "expected the name of a listener, got %q", name)
 		}
 	}
+	for field, name := range v.Each("exempt_from", r.ExemptFrom) {
+		if !IsName(name) {
+			v.errorf(field, "expected the name of a route, got %q", name)
+		}
+	}
 	if _, err := time.Parse(time.RFC3339, r.Created); err != nil && r.Created != "" {
 		v.errorf("created", "expected a time such as 2026-01-31T12:00:00Z, got %q", r.Created)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/internal/state/crdt"
+	"github.com/meshgw/meshgw/routetable/guard"
 	"github.com/meshgw/meshgw/routetable/match"
 )
 
@@ -35,11 +36,8 @@ type Table struct {
 	queryKeys      map[string]bool // the query parameters from which rules read API keys
 	index          match.Index[CompiledRoute]
 
-	foldedIndex match.Index[CompiledRoute] // finds the route of a path in lower case, ignoring the case of the routes
-	caseChecks  []caseCheck                // by CompiledRoute.Index
-
-	patternGuards map[string][]*CompiledRoute // as guardsByWord returns them
-	hasLogins     bool
+	guards    guard.Table[CompiledRoute]
+	hasLogins bool
 
 	hasHTTPSOnlyRules bool // without such rules, a request behind a proxy that ends TLS is matched only once
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/routetable/canonical"
+	"github.com/meshgw/meshgw/routetable/guard"
 )
 
 // urlTemplate has the parts of a rewrite or redirect that are made for each request. Many of their values come from
@@ -189,7 +190,7 @@ func (r *CompiledRoute) filledPath(from *Origin) []byte {
 func (r *CompiledRoute) group(path []byte, n int) []byte {
 	groups := r.groupsOf(path)
 	if groups == nil {
-		groups = r.groupsOf(withoutParameters(path)) // the request was handed over; see ProtectedPath
+		groups = r.groupsOf(guard.WithoutParameters(path)) // the request was handed over; see ProtectedPath
 	}
 	if n < len(groups) {
 		return groups[n]

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/meshgw/meshgw/internal/text/printable"
 	"github.com/meshgw/meshgw/routetable/check"
+	"github.com/meshgw/meshgw/routetable/guard"
 	"github.com/meshgw/meshgw/routetable/match"
 )
 
@@ -17,7 +19,9 @@ func (t *Table) OpenGuards(part *Spec, isChanged func(ID) bool, warnings Problem
 	errs := t.guardWarnings(part, isChanged, warnings)
 	for i := range errs {
 		errs[i].Severity = Error
-		errs[i].Message += ". To accept the risk, add " + errs[i].Name + " to ignore_warnings"
+		if !NeedsExemption(errs[i].Name) {
+			errs[i].Message += ". To accept the risk, add " + errs[i].Name + " to ignore_warnings"
+		}
 	}
 	return errs
 }
@@ -75,60 +79,82 @@ func (v *validator) anyAudience(r *Route) {
 	}
 }
 
-// shadowedGuards warns if a route gets all requests of a protected match, and serves content without a guard of that
-// match. One of the two routes must be a route of part that isChanged selects.
-func (t *Table) shadowedGuards(part *Spec, isChanged func(ID) bool) (warnings Problems) {
+// NeedsExemption reports whether a warning is accepted by exempt_from, and not by ignore_warnings.
+func NeedsExemption(name string) bool {
+	return warning(name) == warnBypassed || warning(name) == warnUnprotectedHost
+}
+
+// Bypassed returns the findings of Bypasses as warnings about the routes of part that isChanged selects.
+func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) (warnings Problems) {
 	changed := t.changedRoutes(part, isChanged)
 	if len(changed) == 0 {
 		return nil
 	}
-	report := func(protected, winner *CompiledRoute, field string, describe func() string) {
-		if !winner.servesContent() || winner.ignores(warnShadowed) || !lacksGuard(winner, protected) {
-			return
-		}
-		if i, ok := changed[protected]; ok {
-			warnings = warnings.withWarning(warnShadowed, protected.Spec, check.Element("routes", i)+field,
-				"%s. That route lacks this route's %s", describe(), winner.missingGuard(protected))
-		} else if i, ok := changed[winner]; ok {
-			warnings = warnings.withWarning(warnShadowed, winner.Spec, check.Element("routes", i),
-				"takes the place of %s", describeProtected(winner, protected))
-		}
+	isInPart := func(r *CompiledRoute) bool {
+		_, ok := changed[r]
+		return ok
 	}
-	for _, r := range t.rules {
-		if !r.hasGuards() || r.ignores(warnShadowed) {
-			continue
+	for _, f := range t.Bypasses(isInPart) {
+		name := warnBypassed
+		if f.Kind == guard.OtherHost {
+			name = warnUnprotectedHost
 		}
-		if r.TCP {
-			if rival := t.rivalOf(r); rival != nil {
-				report(r, rival, "", func() string { return rivalText(rival) })
-			}
-			continue
-		}
-		if r.isFallback() {
-			continue
-		}
-		for i := range r.conditions.Matches {
-			if winner := t.openCover(&r.conditions.Matches[i]); winner != nil {
-				report(r, winner, matchField(&r.conditions.Matches[i]), func() string { return t.coveredText(r, i) })
-			}
-		}
+		warnings = append(warnings, Problem{
+			Severity: Warning,
+			Name:     string(name),
+			Path:     check.Element("routes", changed[f.Blamed.Of]) + matchField(f.Blamed),
+			Object:   f.Blamed.Of.Spec.ID().String(),
+			Message:  printable.Message("%s: %s", f.Fault, f.Cures),
+		})
 	}
-	return slices.CompactFunc(warnings, func(a, b Problem) bool { return a == b })
+	return warnings
 }
 
-// openCover returns a route that gets all requests of a protected match for one of its hosts, and serves content without
-// its guards. It returns nil if there is no such route.
-func (t *Table) openCover(protected *match.Match[CompiledRoute]) *CompiledRoute {
-	for _, host := range protected.Of.conditions.Hosts {
-		if m, _ := t.index.CoveredBy(
-			host,
-			protected,
-		); m != nil && m.Of.servesContent() &&
-			lacksGuard(m.Of, protected.Of) {
-			return m.Of
+// Bypasses finds the routes that serve requests of a protected route without one of its guards, and do not name it in
+// exempt_from. isChanged must hold for one route of each pair.
+func (t *Table) Bypasses(isChanged func(*CompiledRoute) bool) []guard.Finding[CompiledRoute] {
+	return t.guards.Audit(isChanged, t.someListenersOf)
+}
+
+// someListenersOf returns the names of the first HTTP listeners that serve a host.
+func (t *Table) someListenersOf(host string) []string {
+	names := []string{"http", "https"}
+	for _, l := range t.listeners {
+		if len(names) == guard.MaxTried {
+			break
+		}
+		if !t.tcpListeners[l.Name] && t.Refusal(l.Name, host, []byte(host)) == 0 {
+			names = append(names, l.Name)
 		}
 	}
-	return nil
+	return names
+}
+
+// shadowedGuards warns if a route gets all connections of a protected TCP route, and lacks one of its guards. One of the
+// two routes must be a route of part that isChanged selects.
+func (t *Table) shadowedGuards(part *Spec, isChanged func(ID) bool) (warnings Problems) {
+	changed := t.changedRoutes(part, isChanged)
+	for _, r := range t.rules {
+		if !r.TCP || !r.hasGuards() || r.ignores(warnShadowed) {
+			continue
+		}
+		winner := t.rivalOf(r)
+		if winner == nil || winner.ignores(warnShadowed) || !winner.protection.LacksGuardOf(&r.protection) {
+			continue
+		}
+		if i, ok := changed[r]; ok {
+			warnings = warnings.withWarning(warnShadowed, r.Spec, check.Element("routes", i),
+				"%s. That route lacks this route's %s", rivalText(winner), winner.MissingGuard(r))
+		} else if i, ok := changed[winner]; ok {
+			warnings = warnings.withWarning(warnShadowed, winner.Spec, check.Element("routes", i),
+				"takes the place of the protected route %q without its %s", r.Name, winner.MissingGuard(r))
+		}
+	}
+	return warnings
+}
+
+func (r *CompiledRoute) ignores(name warning) bool {
+	return slices.Contains(r.Spec.IgnoreWarnings, string(name))
 }
 
 // changedRoutes returns the index in part of each route that isChanged selects.

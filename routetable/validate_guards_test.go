@@ -29,7 +29,7 @@ func TestAGuardThatDoesNotHoldIsAnError(t *testing.T) {
 		guardFor("hosts: [a.test], "+prefix) + images:                                                                       "unprotected-host",
 		guardFor("hosts: [a.test], "+keys) + "- {name: assets, upstream: app, match: [{path_prefix: /assets}]}":             "unprotected-host",
 		guardFor("hosts: [a.test], "+prefix) + strings.Replace(images, "app", "other", 1):                                   "",
-		guardFor("hosts: [a.test], "+prefix) + strings.Replace(images, "/.*", "/admin/icons/.*", 1):                         "",
+		guardFor("hosts: [a.test], "+prefix) + strings.Replace(images, "/.*", "/admin/icons/.*", 1):                         "unprotected-host",
 		guardFor("hosts: [a.test], "+prefix) + strings.Replace(images, "png'", "png', exclude: [{path_prefix: /admin}]", 1): "",
 		guardFor(prefix) + openSite:                                                                                      "",
 		guardFor(prefix) + "- {name: site, upstream: app, hosts: [a.test]}":                                              "bypassed",
@@ -37,21 +37,21 @@ func TestAGuardThatDoesNotHoldIsAnError(t *testing.T) {
 		guardFor("listeners: [https], "+prefix) + "- {name: site, upstream: app, listeners: [https, inner]}":             "bypassed",
 		guardFor("listeners: [https], "+prefix) + "- {name: site, upstream: app, listeners: [inner]}":                    "",
 		guardFor("hosts: [a.test], "+prefix) + openSite:                                                                  "unprotected-host",
-		guardFor("match: [{path: /admin}]") + openSite:                                                                   "trailing-slash",
+		guardFor("match: [{path: /admin}]") + openSite:                                                                   "",
 		guardFor("match: [{path_regex: '/users/[0-9]+/export'}]") + openSite:                                             "",
-		guardFor("match: [{path_regex: '/users/[0-9]+/export[.]php'}]") + openSite:                                       "bypassed",
+		guardFor("match: [{path_regex: '/users/[0-9]+/export[.]php'}]") + openSite:                                       "",
 		guardFor("match: [{path_prefix: /admin, methods: [GET]}]") + openSite:                                            "bypassed",
-		guardFor("match: [{path_prefix: /admin, methods: [GET, HEAD]}]") + openSite:                                      "",
+		guardFor("match: [{path_prefix: /admin, methods: [GET, HEAD]}]") + openSite:                                      "bypassed",
 		guardFor("match: [{path_prefix: /admin*}]"):                                                                      "literal-wildcard",
 		guardFor("match: [{path_regex: ^/admin}]"):                                                                       "partial-regex",
 		guardFor("match: [{path_regex: admin/.*}]"):                                                                      "never-matches",
 		guardFor("match: [{path_prefix: /admin, exclude: [{path_prefix: /admin/css*}]}]"):                                "",
 		"- {name: site, upstream: app, match: [{path_prefix: /admin*}]}":                                                 "",
-		guardFor(prefix) + "- {name: before, upstream: app, " + prefix + "}":                                             "shadowed",
+		guardFor(prefix) + "- {name: before, upstream: app, " + prefix + "}":                                             "bypassed",
 		guardFor(prefix) + "- {name: before, redirect: {host: b.test}, " + prefix + "}":                                  "",
-		guardFor(prefix) + "- {name: later, upstream: app, " + prefix + "}":                                              "",
+		guardFor(prefix) + "- {name: later, upstream: app, " + prefix + "}":                                              "bypassed",
 		guardFor(prefix) + "- {name: before, upstream: app, auth: [{api_key: {}}], " + prefix + "}":                      "",
-		guardFor(prefix) + "- {name: before, upstream: app, ignore_warnings: [shadowed], precedence: 1, " + prefix + "}": "",
+		guardFor(prefix) + "- {name: before, upstream: app, ignore_warnings: [shadowed], precedence: 1, " + prefix + "}": "bypassed",
 		jwt(""):                        "any-audience",
 		jwt(", audience: ''"):          "any-audience",
 		jwt(", audience: shop"):        "",
@@ -67,8 +67,11 @@ func TestAGuardThatDoesNotHoldIsAnError(t *testing.T) {
 			t.Errorf("the stored table has %q, want %q, with\n%s", got, want, routes)
 		}
 		accepted := strings.Replace(routes, "name: guard,", "name: guard, ignore_warnings: ["+want+"],", 1)
+		if routetable.NeedsExemption(want) {
+			accepted = strings.ReplaceAll(routes, "upstream: app", "exempt_from: guard, upstream: app")
+		}
 		if err := decodeRoutes(t, accepted).Validate().Err(); want != "" && err != nil {
-			t.Errorf("ignore_warnings has no effect: %v", err)
+			t.Errorf("the risk cannot be accepted: %v", err)
 		}
 	}
 }

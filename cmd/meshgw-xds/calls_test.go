@@ -46,7 +46,7 @@ routes:
   - {name: split, hosts: ["*.example.com"], match: [{path_prefix: /shop.Orders}], split: [{upstream: old, weight: 1}, {upstream: new, weight: 1}]}
   - {name: beta, hosts: [api.example.com], match: [{headers: [{name: x-beta, value: "1"}]}], upstream: beta}
   - {name: admin, hosts: [api.example.com], match: [{headers: [{name: x-admin, value: "1"}]}], upstream: old, auth: [{api_key: {}}]}
-  - {name: limited, hosts: [api.example.com], match: [{headers: [{name: x-limited, value: "1"}]}], upstream: old, limits: [few]}
+  - {name: limited, hosts: [api.example.com], match: [{headers: [{name: x-limited, value: "1"}]}], upstream: old, limits: [few], exempt_from: [admin]}
   - {name: private, hosts: [api.example.com], match: [{headers: [{name: x-private, value: "1"}]}], upstream: private}
 `, endpoints(all[:1]), endpoints(all[1:2]), endpoints(all[2:])))
 	f := startFeeder(t, n, "--upstreams", "old,new,beta")

@@ -43,7 +43,7 @@ func TestRealEnvoyAnswersLikeANode(t *testing.T) {
 			}
 		}
 		version := fmt.Sprint(i)
-		mark := object{"name": "mark", "hosts": list{"mark.test"}, "upstream": "mark", "ignore_warnings": guardWarnings}
+		mark := object{"name": "mark", "hosts": list{"mark.test"}, "upstream": "mark", "exempt_from": allRoutes()}
 		mark["response_headers"] = object{"set": object{"x-table": version}}
 		if err := tryApply(t, n, upstreams, append(routes, mark)); err != nil {
 			t.Fatal(err)

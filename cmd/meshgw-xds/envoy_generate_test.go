@@ -67,8 +67,13 @@ func (g generator) match() object {
 	})
 }
 
-// guardWarnings let a table have guards that other routes pass by.
-var guardWarnings = list{"bypassed", "unprotected-host", "shadowed"}
+// allRoutes lets a table have guards that other routes pass by.
+func allRoutes() (names list) {
+	for i := range routesPerTable {
+		names = append(names, fmt.Sprint("r", i))
+	}
+	return names
+}
 
 func (g generator) route(name string) object {
 	text := pick(g, "100%", "%%", "%HOSTNAME%", "% %", `"a" \b`, "plain", "%START_TIME", "%REQ(x-v)%", `%UPSTREAM_METADATA(["a", "b"])%`, "ü")
@@ -78,7 +83,8 @@ func (g generator) route(name string) object {
 		"upstream":         pick(g, "u0", "u1", "u2"),
 		"match":            list{g.match(), g.match()}[:pick(g, 1, 1, 2)],
 		"response_headers": g.sometimes(headers, 0.2, object{"remove": list{"x-private"}}),
-		"ignore_warnings":  guardWarnings,
+		"ignore_warnings":  list{"shadowed"},
+		"exempt_from":      allRoutes(),
 	}
 	g.sometimes(r, 0.4, object{"hosts": list{pick(g, "a.example", "b.example", "*.example", "*.a.example", "A.Example"), "d.test"}[:pick(g, 1, 1, 2)]})
 	g.sometimes(r, 0.2, object{"allow": object{"cidrs": list{insider + "/32"}}})
@@ -136,7 +142,7 @@ func (g generator) request() request {
 		target = pick(g, strings.NewReplacer("a", "%61"), strings.NewReplacer("@", "%40"), strings.NewReplacer(".", "%2E")).Replace(target)
 	}
 	if g.maybe(0.25) {
-		target += pick(g, "/", "/", "/", "/", ";x", "%0A", "/..", "|")
+		target += pick(g, "/", "/", "/", "/", ";x", "%0A", "/..", "|", ".json", ".js.gz/")
 	}
 	if g.maybe(0.25) {
 		target += pick(g, "?", "?q=1", "?q=2&q=1", "?%71=a+b", "?q=a%20b", "?x=/../b")

@@ -27,16 +27,17 @@ func TestRealEnvoyLetsNoSpellingPastAGuard(t *testing.T) {
 	n := startNodeForEnvoy(t, "a", "eu")
 	n.Apply(openRoute(startService(t, "app")) + `  - {name: capitals, match: [{path_prefix: /API}], upstream: app}
   - name: guarded
-    match: [{path_prefix: /admin}, {path_prefix: /api/keys}, {path_regex: "/users/.*"}, {path_regex: "/files/.*[.]key"}]
+    match: [{path_prefix: /admin}, {path_prefix: /api/keys}, {path_regex: "/users/.*"}, {path_regex: "/files/.*[.]key"},
+      {path: /metrics}, {path: /setup.php}]
     upstream: app
     allow: {cidrs: [192.0.2.0/24]}
-    ignore_warnings: [bypassed]
 `)
 	envoy := startEnvoy(t, startFeeder(t, n, "--envoy"))
-	for _, target := range []string{"/", "/administrator", "/API/other", "/userspace"} {
+	for _, target := range []string{"/", "/administrator", "/API/other", "/userspace", "/metrics/x"} {
 		envoy.await(t, get(target), "app", true)
 	}
-	for target := range strings.FieldsSeq("/admin /ADMIN /Admin/x //admin /%61dmin /x/../admin /admin;x /API/keys /users /USERS /files/a.KEY /files/a.key/") {
+	for target := range strings.FieldsSeq("/admin /ADMIN /Admin/x //admin /%61dmin /x/../admin /admin;x /API/keys /users /USERS /files/a.KEY /files/a.key/ " +
+		"/admin.json /users.json /metrics/ /Metrics.txt.gz /setup.php/x") {
 		if got := get(target, "X-Forwarded-For: 192.0.2.1").send(envoy.address); got.status != 400 && got.status != 403 {
 			t.Errorf("%s: got %+v", target, got)
 		}

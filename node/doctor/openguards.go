@@ -15,7 +15,7 @@ type OpenGuard struct {
 }
 
 // openGuards reports the guards that do not hold. The routes of controllers get only notes, because the operator cannot
-// add ignore_warnings to them.
+// add exempt_from to them.
 func (r Survey) openGuards(ofControllers bool) []api.Finding {
 	found := grouped(r, func(a NodeReport) []OpenGuard {
 		isOther := func(g OpenGuard) bool { return (g.Controller != "") != ofControllers }

@@ -115,3 +115,6 @@ func servedTables(members []Info) []drift.ServedTable {
 	}
 	return all
 }
+
+// OlderNodes returns the names of the members that do not know the route keys of this release.
+func (m *List) OlderNodes() []string { return Before(roster.CurrentCapability, m.All()) }

@@ -109,6 +109,8 @@ func applyLenientReading(table *routetable.Table, request *routetable.Request, s
 	case canHandOver:
 		if bytes.Equal(bytes.TrimRight(path, "/"), bytes.TrimRight(request.Path, "/")) {
 			remark = "; a final slash is ignored, because the route is protected"
+		} else if len(path) < len(request.Path) && !strings.Contains(sent, ";") {
+			remark = "; the ending of the path is ignored, because the route is protected"
 		}
 		request.Path = path
 		return remark

@@ -24,21 +24,36 @@ func TestAnEditThatOpensAGuardIsRefusedOnEveryPath(t *testing.T) {
 	_, errs["validate"] = r.Review(doc, api.ApplyOptions{})
 	_, _, errs["canary"] = r.TrialChanges(doc, api.ApplyOptions{})
 	for path, err := range errs {
-		if got := mistakesOf(err); !strings.Contains(got, "add bypassed to ignore_warnings") {
+		if got := mistakesOf(err); !strings.Contains(got, `add exempt_from: [admin] to "shop"`) {
 			t.Errorf("%s got %v with %q, want the error bypassed", path, err, got)
 		}
 	}
 	if got := servedRoutes(r); got != "admin" {
 		t.Errorf("the node serves %q, want only admin", got)
 	}
-	mustApply(t, r, []byte(strings.Replace(string(doc), "name: shop,", "name: shop, ignore_warnings: [bypassed],", 1)), api.ApplyOptions{})
+	mustApply(t, r, []byte(strings.Replace(string(doc), "name: shop,", "name: shop, exempt_from: [admin],", 1)), api.ApplyOptions{})
+}
+
+// mixedMesh has a member of the previous release.
+type mixedMesh struct{ unstarted }
+
+func (mixedMesh) OlderNodes() []string { return []string{"old"} }
+
+func TestARefusalInAMixedMeshSaysToFinishTheUpgrade(t *testing.T) {
+	t.Parallel()
+	r := openIn(t, "", fakeNode{})
+	r.mesh = mixedMesh{}
+	_, err := r.Review([]byte(guardedAdmin+openShop), api.ApplyOptions{})
+	if got := mistakesOf(err); !strings.Contains(got, "finish the upgrade of old") {
+		t.Errorf("got %q", got)
+	}
 }
 
 func TestAnOpenGuardInTheTableBlocksNoOtherChange(t *testing.T) {
 	t.Parallel()
 	r := openIn(t, "", fakeNode{})
 	doc := []byte(guardedAdmin + openShop)
-	if applied := mustApply(t, r, doc, api.ApplyOptions{Source: "cluster"}); !hasWarning(applied, `the open route "shop"`) {
+	if applied := mustApply(t, r, doc, api.ApplyOptions{Source: "cluster"}); !hasWarning(applied, `route "shop" serves /admin`) {
 		t.Errorf("the controller got the warnings %v", applied.Warnings)
 	}
 	const other = "- {name: other, hosts: [other.test], match: [{path: /other}], respond: {status: 200}}\n"

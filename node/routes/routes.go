@@ -217,7 +217,7 @@ func (r *Routes) commitEdit(prepare prepareFunc, dryRun bool) (*replica.Prepared
 	return r.commitUnchecked(func() (*replica.PreparedEdit, error) {
 		p, err := prepare()
 		if err != nil {
-			return nil, err
+			return nil, r.withUpgradeAdvice(err)
 		}
 		if err := r.checkStoredCopies(p); err != nil {
 			return nil, err

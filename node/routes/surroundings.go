@@ -35,6 +35,9 @@ type Mesh interface {
 	// IsSetAside reports whether a node has set this version of the table aside.
 	IsSetAside(version string) bool
 
+	// OlderNodes returns the names of the members that run an earlier release.
+	OlderNodes() []string
+
 	// MayApplyFile reports whether this node comes first among the nodes that have a route file to apply.
 	MayApplyFile() bool
 	// WatchedFiles returns the route files that nodes watch, and the name of a node for each.
@@ -99,6 +102,7 @@ func (unstarted) Known() <-chan struct{}                                  { retu
 func (unstarted) Synced() bool                                            { return true }
 func (unstarted) MemberSynced() <-chan struct{}                           { return nil }
 func (unstarted) IsSetAside(string) bool                                  { return false }
+func (unstarted) OlderNodes() []string                                    { return nil }
 func (unstarted) MayApplyFile() bool                                      { return false }
 func (unstarted) WatchedFiles() map[string]string                         { return nil }
 func (unstarted) WatchedElsewhere(string) bool                            { return true }

@@ -14,7 +14,7 @@ func TestTheAuditOfGuardsFollowsTheTable(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var audit guardAudit
-		for match, want := range map[string]int{"path: /admin": 1, "path_prefix: /admin": 0} {
+		for match, want := range map[string]int{"path: /admin, methods: DELETE": 1, "path_prefix: /admin": 0} {
 			file, err := routefile.Decode(nil, tabletest.File(`
 upstreams: [{name: app, endpoints: ["http://10.0.0.1"]}]
 routes:

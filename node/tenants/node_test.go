@@ -28,11 +28,11 @@ defaults:
 routes:
   - {name: api, plans: [free, pro]}
   - {name: export, match: {path_prefix: /export}, plans: pro}
-  - {name: internal, match: {path_prefix: /internal}}
+  - {name: internal, match: {path_prefix: /internal}, exempt_from: api}
   - {name: counted, match: {path_prefix: /counted}, plans: [free, pro], limits: calls}
   - {name: paid, match: {path_prefix: /paid}, plans: [free, pro], limits: credits}
   - {name: cached, match: {path_prefix: /cached}, plans: [free, pro], cache: {default_ttl: 1h, per: tenant}}
-  - {name: bearer, match: {path_prefix: /bearer}, plans: [free, pro], auth: {api_key: {header: authorization}}}
+  - {name: bearer, match: {path_prefix: /bearer}, exempt_from: api, plans: [free, pro], auth: {api_key: {header: authorization}}}
 `
 
 const platformTokens = `

@@ -4,5 +4,5 @@
 //
 // It does not know what a route does. The type parameter R is the caller's type for a route.
 //
-// PathSearch helps validation to decide whether two routes can compete for a request.
+// Rivals and Search help validation to decide whether two routes can compete for a request.
 package match

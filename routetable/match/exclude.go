@@ -1,9 +1,6 @@
 package match
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // Exclude makes m reject the paths that excluded matches. Only the path of excluded counts.
 func (m *Match[R]) Exclude(excluded *Match[R]) {
@@ -39,15 +36,5 @@ func (m *Match[R]) acceptsPath(path string) bool {
 
 // excludesAllOf reports whether one exclusion of m covers every path of o. It may say no although one does.
 func (m *Match[R]) excludesAllOf(o *Match[R]) bool {
-	return slices.ContainsFunc(m.Further.exclusions(), func(p paths) bool {
-		switch {
-		case o.isExact():
-			return p.includes(o.path)
-		case o.byPrefix:
-			return p.byPrefix && p.includes(o.path)
-		case p.regex != nil:
-			return p.regex.String() == o.regex.String()
-		}
-		return p.byPrefix && strings.HasPrefix(o.literal, p.path+"/")
-	})
+	return slices.ContainsFunc(m.Further.exclusions(), func(p paths) bool { return p.contains(&o.paths) })
 }

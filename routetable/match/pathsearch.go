@@ -17,7 +17,7 @@ const (
 	maxSteps = 1 << 20
 	// baseSteps bounds all work of a PathSearch for a small table, to a fraction of a second.
 	baseSteps = 1 << 24
-	// stepsPerRoute raises that bound by about three usual searches for each protected route.
+	// stepsPerRoute raises that bound by about three usual searches for each route.
 	stepsPerRoute = 1 << 15
 )
 
@@ -58,9 +58,6 @@ func (s *PathSearch) Find(required, forbidden []string) (path string, isCertain 
 	}
 	return p.explore(start, limit)
 }
-
-// allowFor raises the bound for further protected routes.
-func (s *PathSearch) allowFor(routes int) { s.routes += routes }
 
 func (s *PathSearch) compile(pattern string) (*syntax.Prog, error) {
 	if program := s.programs[pattern]; program != nil {

@@ -39,20 +39,6 @@ func leadingSegments(re *syntax.Regexp) string {
 	return strings.Join(segments, "/")
 }
 
-// segmentsDiffer reports whether two results of leadingSegments have different fixed text at the same depth, so that no
-// path matches both patterns.
-func segmentsDiffer(a, b string) bool {
-	for a != "" && b != "" {
-		var inA, inB string
-		inA, a, _ = strings.Cut(a, "/")
-		inB, b, _ = strings.Cut(b, "/")
-		if inA != inB && inA != anySegment && inB != anySegment {
-			return true
-		}
-	}
-	return false
-}
-
 // appendParts appends the parts of re that follow one another, without groups and without the anchors of the path.
 func appendParts(parts []*syntax.Regexp, re *syntax.Regexp) []*syntax.Regexp {
 	switch re.Op {

@@ -79,7 +79,7 @@ func sampleDefaults() map[string][]string {
 			`tls: "off"`, `tls_ask: "http://a.test/ask", tls: auto`, `limits: slow`, `allow: 10.0.0.0/8`, `deny: 10.1.0.0/16`,
 			`priority: low`, `auth: {api_key: {}}`, `satisfy: all, auth: {basic: {file: /users}}`, `tenants: acme`, `plans: gold`,
 			`cors: {origins: "*"}`, `max_body: 1MiB`, `error_pages: {on: 503, body: sorry}`, `created: "2026-01-31T12:00:00Z"`,
-			`ignore_warnings: duplicate`, `precedence: 1`, `leading_slashes: merge`, `allow_http: true`,
+			`ignore_warnings: duplicate`, `exempt_from: site`, `precedence: 1`, `leading_slashes: merge`, `allow_http: true`,
 			`response_headers: {set: {a: b}, set_if_absent: {c: d}, by_status: {statuses: 2xx, set: {e: f}}}`,
 			`response_cookies: {secure: true}`, `underscores_in_headers: true`, `webdav_destination: client`,
 			`access_log: {skip_successful: true}`,

@@ -844,6 +844,7 @@ func exemptions() map[string]string {
 	return map[string]string{
 		"route.allow_http":         "See feature.https_redirect.",
 		"feature.https_redirect":   "It is a setting of the whole node, and responds before a route applies any of its keys.",
+		"route.exempt_from":        "It only changes the outcome of validation.",
 		"route.ignore_warnings":    "It only changes the output of validation.",
 		"upstream.ignore_warnings": "It only changes the output of validation.",
 		"route.created":            "It only breaks ties between routes.",

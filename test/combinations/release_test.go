@@ -118,7 +118,7 @@ func (c *comparison) upgradeCombinations(all []*combination) []*combination {
 	return all
 }
 
-// acceptOpenGuard does what the refusal of an open guard tells users to do: it adds the guard's name to the route's
+// acceptOpenGuard does what the refusal of an open guard tells users to do: it adds to the route's exempt_from or
 // ignore_warnings, so that the requests can still be compared. The refusal itself counts as a difference. The result is
 // false for any other mistake, and if the route already lists the name.
 func (c *comparison) acceptOpenGuard(source string, routes []object, mistake api.Mistake) bool {
@@ -126,16 +126,22 @@ func (c *comparison) acceptOpenGuard(source string, routes []object, mistake api
 	if i < 0 || mistake.Name == "" {
 		return false
 	}
-	ignored, _ := routes[i]["ignore_warnings"].([]any)
-	if slices.Contains(ignored, any(mistake.Name)) {
+	key, value := "ignore_warnings", mistake.Name
+	if found := bypassedRoute.FindStringSubmatch(mistake.Detail); found != nil {
+		key, value = "exempt_from", found[1]
+	}
+	listed, _ := routes[i][key].([]any)
+	if slices.Contains(listed, any(value)) {
 		return false
 	}
 	accepted := observation{request: "the route file"}
 	refused := observation{accepted.request, map[string]string{"refusal " + mistake.Name: mistake.Detail}}
 	c.addDifference(source, routes, accepted, refused)
-	routes[i]["ignore_warnings"] = append(ignored, mistake.Name)
+	routes[i][key] = append(listed, value)
 	return true
 }
+
+var bypassedRoute = regexp.MustCompile(` of route "([^"]+)": .*exempt_from`)
 
 func (m *mesh) observeCombinations(all []*combination) map[*combination][]observation {
 	for _, c := range all {

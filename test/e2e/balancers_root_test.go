@@ -67,7 +67,7 @@ http {
 	routesBehindBalancer = `
 upstreams: [{name: app, endpoints: [%q]}]
 routes:
-  - {name: site, upstream: app, ignore_warnings: [bypassed]}
+  - {name: site, upstream: app, exempt_from: [admin, wiki]}
   - {name: node, listeners: [https], match: [{path: /node}], respond: {status: 200, body: %q}}
   - {name: admin, listeners: [https], match: [{path_prefix: /admin}], allow: [` + officeAddress + `/32], upstream: app}
   - name: wiki

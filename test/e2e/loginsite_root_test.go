@@ -42,10 +42,11 @@ routes:
           headers: {x-user: email}
           after_logout: %[3]s/bye
   - {name: limited, hosts: [gw.example.com], match: [{path: /limited}], upstream: wiki, limits: [per-user], auth: [{login: *login}]}
-  - {name: open, hosts: [gw.example.com], match: [{path: /bye}], upstream: wiki}
+  - {name: open, hosts: [gw.example.com], match: [{path: /bye}], upstream: wiki, exempt_from: [wiki]}
   - name: api
     hosts: [gw.example.com]
     match: [{path_prefix: /api}]
+    exempt_from: [wiki]
     upstream: wiki
     auth: [{introspect: {issuer: %[1]q, client_id: wiki, client_secret: "secret:wiki-client", require: {scope: [email]}, headers: {x-user: sub}, cache: 0}}]
 `

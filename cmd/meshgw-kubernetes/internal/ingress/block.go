@@ -113,7 +113,6 @@ func (b *builder) addBlocks(s *server) {
 			r.Match = matches
 			r.Created = beforeIngresses(0)
 			r.Respond = &routetable.Respond{Status: http.StatusForbidden}
-			r.IgnoreWarnings = []string{"bypassed"} // the check does not see that every open match has a blocking copy
 			b.plan.AddRoute(namespace, r)
 		}
 	}

@@ -202,8 +202,8 @@ func (i *importer) acceptWholePathPatterns() {
 	}
 }
 
-// acceptOpenGuards silences the errors about guards that do not hold, and notes each of them. Kong routes these requests
-// in the same way. Silencing an error can reveal another error about the same routes.
+// acceptOpenGuards accepts the guards that do not hold, and notes each of them. Kong routes these requests in the same
+// way. One audit reports only a bounded number of them.
 func (i *importer) acceptOpenGuards() {
 	routes := map[string]*routetable.Route{}
 	for n := range i.spec.Routes {
@@ -211,21 +211,23 @@ func (i *importer) acceptOpenGuards() {
 	}
 	for {
 		table, _ := routetable.Compile(i.spec)
-		open := table.AllOpenGuards()
-		if len(open) == 0 {
-			return
+		bypasses := table.Bypasses(func(*routetable.CompiledRoute) bool { return true })
+		for _, f := range bypasses {
+			id := f.Open.Of.Spec.ID().String()
+			i.note(id, "as in Kong, a guard may not hold, which exempt_from accepts: %s", f.Fault)
+			routes[id].ExemptFrom = f.ExemptFrom
 		}
-		for _, p := range open {
-			i.note(
-				p.Object,
-				"as in Kong, a guard may not hold, which ignore_warnings accepts: %s [%s]",
-				p.Message,
-				p.Name,
-			)
+		if len(bypasses) > 0 {
+			continue
+		}
+		for _, p := range table.AllOpenGuards() {
+			const format = "as in Kong, a guard may not hold, which ignore_warnings accepts: %s [%s]"
+			i.note(p.Object, format, p.Message, p.Name)
 			if r := routes[p.Object]; !slices.Contains(r.IgnoreWarnings, p.Name) {
 				r.IgnoreWarnings = append(slices.Clip(r.IgnoreWarnings), p.Name)
 			}
 		}
+		return
 	}
 }
 

@@ -1,0 +1,84 @@
+package routetable
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/meshgw/meshgw/routetable/guard"
+)
+
+// describeGuards tells package guard about a compiled route.
+func (r *CompiledRoute) describeGuards() {
+	r.protection = guard.Route[CompiledRoute]{
+		Route:          &r.conditions,
+		Comparer:       r,
+		Of:             r,
+		Name:           r.Name,
+		Owner:          r.program,
+		Guards:         r.identifyGuards(),
+		Listeners:      r.Spec.Listeners,
+		Limits:         r.Spec.Limits,
+		ExemptFrom:     r.Spec.ExemptFrom,
+		Forwards:       len(r.Targets) > 0,
+		RewritesPath:   r.RewritesPath(),
+		KeepsSlashes:   r.Spec.EncodedSlashes == "keep",
+		Redirects:      r.Redirect != nil,
+		RefusesAll:     r.Spec.refusesAll(),
+		NamesSemicolon: slices.ContainsFunc(r.Spec.Match, namesSemicolon),
+	}
+	if r.Spec.Files != nil {
+		r.protection.Dir = r.Spec.Files.Dir
+	}
+	r.protection.Prepare()
+}
+
+// namesSemicolon reports whether the path of m has a semicolon outside a character class such as [^;].
+func namesSemicolon(m Match) bool {
+	hasSemicolon := func(text string) bool {
+		return strings.Contains(text, ";") || strings.Contains(text, "%3B") || strings.Contains(text, "%3b")
+	}
+	return hasSemicolon(m.Path) || hasSemicolon(m.PathPrefix) ||
+		(hasSemicolon(m.PathRegex) && hasSemicolon(characterClass.ReplaceAllString(m.PathRegex, "")))
+}
+
+// compileGuards prepares the lookups of other spellings. changed has the routes that are in only one of the two tables.
+func (c *compiler) compileGuards(changed []*CompiledRoute) {
+	t := c.Table
+	t.guards = guard.Table[CompiledRoute]{
+		Routes:   t.rules,
+		Index:    &t.index,
+		Describe: func(r *CompiledRoute) *guard.Route[CompiledRoute] { return &r.protection },
+		Find: func(r guard.Request) *CompiledRoute {
+			hit, _ := t.Match((*Request)(&r))
+			return hit.Rule
+		},
+		FindBehindRedirect: func(r guard.Request) *CompiledRoute { return t.RouteBehindRedirect((*Request)(&r)) },
+	}
+	t.guards.Update(&c.old.guards, changed, older, t.ruleIndexLimit)
+}
+
+// hasGuards is a faster form of r.Spec.isProtected.
+func (r *CompiledRoute) hasGuards() bool { return r.protection.HasGuards() }
+
+// IsRestricted reports whether the route has a guard or a limit, and so also gets other spellings of its paths.
+func (r *CompiledRoute) IsRestricted() bool { return r.protection.IsRestricted() }
+
+// CaseHidesGuard reports whether ProtectedSpelling has a result. It does not allocate.
+func (t *Table) CaseHidesGuard(r *Request, rule *CompiledRoute) bool {
+	return t.guards.HidesGuard((*guard.Request)(r), &rule.protection)
+}
+
+// ProtectedSpelling returns the path whose guards or limits a request that has matched rule would get past, by the case
+// or the ending of its path. See guard.Table.Respell.
+func (t *Table) ProtectedSpelling(r *Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
+	if t.guards.IsPlain(rule.Index, r.Path) {
+		return nil, false
+	}
+	return t.guards.Respell((*guard.Request)(r), &rule.protection)
+}
+
+// ProtectedPath is like ProtectedSpelling, for a path with parameters or a final line break. See
+// guard.Table.RespellLeniently.
+func (t *Table) ProtectedPath(r *Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
+	return t.guards.RespellLeniently((*guard.Request)(r), &rule.protection)
+}
