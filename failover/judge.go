@@ -84,6 +84,10 @@ type Judgement struct {
 	// Barred keeps all moved requests from the region. A RegionJudge never sets it.
 	Barred bool
 
+	// FailsMoved is set while many of the requests that this node has moved to the region fail there. A recovered region
+	// should then get its traffic back at once.
+	FailsMoved bool
+
 	hopeless uint64 // the clients whose moved requests all fail in the region, while those of others succeed
 }
 
@@ -144,8 +148,7 @@ func (j *RegionJudge) Record(now time.Time, client uint64, r Result) {
 	}
 }
 
-// RecordMoved counts a request that this node has moved to the region, to find the hopeless clients. Long waits make no
-// client hopeless.
+// RecordMoved counts a request that this node has moved to the region. Long waits are no failures here.
 func (j *RegionJudge) RecordMoved(client uint64, r Result) {
 	if r != ResultNone && r != ResultSlow && r != ResultUnanswered {
 		allocated(&j.moved).count(client, r.increment())
@@ -192,6 +195,7 @@ func (j *RegionJudge) Judge(now time.Time, s JudgeSettings) Judgement {
 	}
 	result := Judgement{Fault: j.fault, Withheld: j.withheld(now)}
 	if moved := j.moved.Load(); moved != nil {
+		result.FailsMoved = failsMoved(now, moved, moved.collect(now))
 		result.hopeless = hopelessClients(now, moved)
 	}
 	return result

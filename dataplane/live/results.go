@@ -121,8 +121,8 @@ func (u *Upstream) hasNewFault(now time.Time, plan *RegionPlan) bool {
 	return judgement.Fault != home.ownJudgement.Fault
 }
 
-// settleResults ends the delays that keep no request away, forgets the regions that plan does not judge, and logs new
-// verdicts. The caller holds regionMu.
+// settleResults ends the delays that keep no request away or make requests fail elsewhere, forgets the regions that plan
+// does not judge, and logs new verdicts. The caller holds regionMu.
 func (p *Planner) settleResults(u *Upstream, plan *RegionPlan) {
 	for name := range u.Shared.results {
 		isJudged := func(r PlannedRegion) bool { return r.Region == name && r.results != nil }
@@ -130,12 +130,15 @@ func (p *Planner) settleResults(u *Upstream, plan *RegionPlan) {
 			delete(u.Shared.results, name)
 		}
 	}
+	failsMoved := slices.ContainsFunc(plan.Regions, func(r PlannedRegion) bool {
+		return r.ownJudgement.FailsMoved && r.Judgement.Fault == failover.NoFault
+	})
 	for i := range plan.Regions {
 		r := &plan.Regions[i]
 		if r.results == nil {
 			continue
 		}
-		if plan.Split.Moves[i].Stuck {
+		if plan.Split.Moves[i].Stuck || failsMoved {
 			r.results.judge.EndDelay()
 		}
 		r.results.noteFault(plan.MadeAt, r.Judgement.Fault)
