@@ -52,6 +52,7 @@ type Endpoint struct {
 	causes   [causes]cause
 	ejection ejection
 	pauses   pauses
+	onlyPage uint64      // the Outcome.Page that all of the breaker's failures in a row have, or zero
 	recent   errorCounts // see errorOutliers
 	recentAt int64       // when recent was last updated
 
@@ -262,6 +263,7 @@ func (e *Endpoint) reportToBreaker(now time.Time, o Outcome) {
 	if o.Kind.Failed() && gate&gateBreaker == 0 && !isFault(o.Kind, answered) {
 		return
 	}
+	e.notePage(o)
 	began := now.Add(-o.Latency)
 	next := e.breaker.Report(now, began, o.Kind, e.settings.Load().Breaker, e.jitter(now))
 	if o.Busy && next.OpenedAt.After(e.breaker.OpenedAt) && e.pause(now) {

@@ -77,4 +77,6 @@ type Outcome struct {
 	Later bool
 	// Client is the hash of the client's address; 0 if it is unknown.
 	Client uint64
+	// Page is the hash of the request's path if the response has, or may still get, an error status.
+	Page uint64
 }

@@ -26,6 +26,18 @@ func (u *Upstream) IsIdleBackup(e *endpoint.Endpoint) bool {
 	})
 }
 
+// ReplaceBackup brings back the endpoints before a backup that are out of service only because another page than the
+// given page has failed. It reports whether there were any. page is like failover.Outcome.Page.
+func (u *Upstream) ReplaceBackup(now time.Time, backup *endpoint.Endpoint, page uint64) (isReplaced bool) {
+	for _, e := range u.Endpoints {
+		isBefore := e.Configured.Backup < backup.Configured.Backup && e.State.Region() == backup.State.Region()
+		if isBefore && mayGetRequests(e) && e.State.ReturnForPage(now, page) {
+			isReplaced = true
+		}
+	}
+	return isReplaced
+}
+
 // isServedByBackup reports whether this node sends the requests for a region to a backup there.
 func (u *Upstream) isServedByBackup(region string) bool {
 	return slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool {

@@ -19,6 +19,7 @@ import (
 type spare struct {
 	*httptest.Server
 	sick     atomic.Bool  // it fails its health check
+	broken   atomic.Bool  // it answers every page with 503
 	requests atomic.Int64 // apart from health checks
 	dying    atomic.Bool  // it stops listening before it resets a connection
 }
@@ -53,7 +54,7 @@ func (s *spare) serve(w http.ResponseWriter, r *http.Request, name string) {
 		panic(http.ErrAbortHandler)
 	case r.URL.Path == "/crash":
 		panic(http.ErrAbortHandler)
-	case r.URL.Path == "/busy":
+	case r.URL.Path == "/busy", s.broken.Load():
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
 	_, _ = fmt.Fprint(w, name)
@@ -187,5 +188,41 @@ func TestAStrictConnectionWaitsForTheFirstCheckInsteadOfUsingTheBackup(t *testin
 	time.AfterFunc(200*time.Millisecond, func() { close(pass) }) // the result is the same if the check passes first
 	if got := c.line(); got != "primary" {
 		t.Errorf("the connection went to %q, want the primary", got)
+	}
+}
+
+func TestOneFailingPageSendsNoOtherPageToTheBackup(t *testing.T) {
+	t.Parallel()
+	for _, keys := range []string{`balance: {}`, `balance: {sticky: {}}`} {
+		gateway, _ := startWithBackups(t, keys)
+		for range 3 {
+			for range 5 {
+				gateway.Get("/busy")
+			}
+			if got := gateway.Get("/").Body; got != "main" {
+				t.Fatalf("%s: after five errors of another page, %s has served the request", keys, got)
+			}
+		}
+	}
+}
+
+func TestAServiceWhoseEveryRequestFailsHandsOverToItsBackup(t *testing.T) {
+	t.Parallel()
+	for _, paths := range [][]string{{"/"}, {"/", "/cart"}} {
+		gateway, services := startWithBackups(t, `balance: {}`)
+		services["main"].broken.Store(true)
+		for _, path := range paths {
+			for range 5 {
+				gateway.Get(path)
+			}
+		}
+		for _, path := range paths {
+			if got := gateway.Get(path).Body; got != "first" {
+				t.Errorf("%v: %s has served %s, want the backup", paths, got, path)
+			}
+		}
+		if got, want := services["main"].requests.Load(), int64(4+len(paths)); got != want {
+			t.Errorf("%v: the broken service got %d requests, want %d", paths, got, want)
+		}
 	}
 }

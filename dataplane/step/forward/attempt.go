@@ -99,6 +99,9 @@ func isWithdrawn(x *exchange.Exchange) bool { return x.Forwarded != nil && x.Dow
 func (fw *Forwarder) noteResponse(x *exchange.Exchange, r *record, outcome failover.Outcome) {
 	outcome.Stream = isStream(&x.Attempt.Response)
 	outcome.Client = clientHash(x.Client)
+	if outcome.Kind == failover.Unavailable || outcome.ServerError || outcome.Later {
+		outcome.Page = pageOf(x)
+	}
 	x.Attempt.Outcome = outcome
 	x.Attempt.Endpoint.State.Answer(r.endedAt, outcome)
 	if outcome.Stream {

@@ -106,7 +106,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	// latency.
 	now := time.Now()
 	x.Attempt.FirstPick = now
-	e, err := fw.pick(x, now)
+	e, err := fw.pickFirst(x, now)
 	if err != nil {
 		e = fw.awaitFirst(x)
 		if e == nil {

@@ -16,6 +16,19 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
+// pickFirst is pick for the first attempt. The errors of one page must not send the requests for other pages to a backup.
+func (fw *Forwarder) pickFirst(x *exchange.Exchange, now time.Time) (*endpoint.Endpoint, error) {
+	e, err := fw.pick(x, now)
+	if err != nil || e.Configured.Backup == 0 || !x.Target.Upstream.ReplaceBackup(now, e, pageOf(x)) {
+		return e, err
+	}
+	e.State.CancelPick(now, now)
+	return fw.pick(x, now)
+}
+
+// pageOf returns failover.Outcome.Page for a request.
+func pageOf(x *exchange.Exchange) uint64 { return xxhash.Sum64(x.Path) }
+
 // pick chooses an endpoint that was not tried yet, or a remote gateway. A request that a
 // remote gateway has forwarded stays in this region.
 func (fw *Forwarder) pick(x *exchange.Exchange, now time.Time) (*endpoint.Endpoint, error) {
