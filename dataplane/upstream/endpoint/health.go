@@ -33,6 +33,7 @@ type health struct {
 	unreported bool     // no node reports results of checks
 	partners   []string // the other nodes that do, or would if one of them fell silent
 	check      failover.Check
+	throughput failover.Throughput
 	checking   bool
 	earlyAt    time.Time // start of the latest check that ran early because requests piled up
 	ownCheckAt time.Time // start of the latest check that this node ran without being assigned
@@ -252,6 +253,7 @@ func (e *Endpoint) runCheck(spec *routetable.HealthCheck) {
 	sched.GrowStack()
 	failure := ""
 	begun := time.Now()
+	servedBefore := e.State.Totals().Measured
 	status, err := e.sendCheck(spec)
 	switch {
 	case errors.Is(err, errUnexpected), err != nil && e.checksApart(spec):
@@ -275,22 +277,54 @@ func (e *Endpoint) runCheck(spec *routetable.HealthCheck) {
 	if dial.IsLocalFailure(err) || (err != nil && e.node.Pauses.Since(begun)) {
 		return // the fault is this node's; the next check will tell
 	}
+	now := time.Now()
+	served := e.State.Totals().Measured
+	if err != nil && e.isOnlyBusy(spec, now.Sub(begun), served-servedBefore) {
+		h.check.Next = now.Add(time.Duration(spec.Interval))
+		return
+	}
+	if failure == "" {
+		h.throughput.Learn(now, served)
+	}
+	e.recordCheck(now, begun, spec, failure)
+}
+
+// isOnlyBusy reports whether a failed check has timed out in the queue of a working endpoint, which has served so many
+// requests meanwhile. Such a check has no result. health.mu is held.
+func (e *Endpoint) isOnlyBusy(spec *routetable.HealthCheck, took time.Duration, served uint64) bool {
+	switch {
+	case took < time.Duration(spec.Timeout), e.checksApart(spec):
+		return false
+	case e.protocol == routetable.TCP:
+		return false // the kernel accepts connections for a hung process too
+	case e.State.IsNew(), e.health.check.Verdict == failover.CheckDown:
+		return false
+	}
+	return e.health.throughput.IsKeptUp(served, took)
+}
+
+// recordCheck applies the result of a check that started at begun. failure is empty if the check has passed. health.mu
+// is held.
+func (e *Endpoint) recordCheck(now, begun time.Time, spec *routetable.HealthCheck, failure string) {
+	h := e.health
 	config := failover.CheckConfig{
 		Interval: time.Duration(spec.Interval),
 		Rise:     spec.HealthyAfter,
 		Fall:     spec.UnhealthyAfter,
 	}
-	if e.State.IsNew() {
+	// One passed check is enough for a new endpoint, unless it has already been found unhealthy.
+	hasFailed := h.check.Verdict == failover.CheckDown || e.State.FailsChecks()
+	if e.State.IsNew() && !hasFailed {
 		config.Rise = 1
 	}
-	now := time.Now()
 	if h.assigned {
 		h.check = h.check.Observe(now, failure, config, rand.Float64())
 	}
-	if failure == "" {
-		e.State.CheckPassed(now, begun)
-	} else {
+	switch {
+	case failure != "":
 		e.State.SetUnchecked(false)
+	case !e.State.IsNew() || !hasFailed:
+		e.State.CheckPassed(now, begun)
 	}
 }
 
