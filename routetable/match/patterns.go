@@ -43,6 +43,17 @@ func (n *patternTree) child(segment string) *patternTree {
 	return n.children[segment]
 }
 
+// eachList visits the indexes of n and of each node below it.
+func (n *patternTree) eachList(visit func([]int)) {
+	visit(n.indexes)
+	for _, child := range n.children {
+		child.eachList(visit)
+	}
+	if n.variable != nil {
+		n.variable.eachList(visit)
+	}
+}
+
 // appendLists appends the indexes of each node whose segments begin a path.
 func (n *patternTree) appendLists(lists [][]int, path []byte) [][]int {
 	if len(n.indexes) > 0 {

@@ -2,7 +2,6 @@ package match
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 )
 
@@ -52,9 +51,10 @@ func (n *prefix[R]) node(path string) *prefix[R] {
 	return n
 }
 
-func (n *prefix[R]) sort(older Older[R]) {
-	slices.SortStableFunc(n.matches, older.compare)
+// eachList visits the matches of n and of each node below it.
+func (n *prefix[R]) eachList(visit func([]*Match[R])) {
+	visit(n.matches)
 	for _, child := range n.children {
-		child.sort(older)
+		child.eachList(visit)
 	}
 }
