@@ -75,6 +75,7 @@ func privacyOf(x *exchange.Exchange, asked *httpcache.Request) httpcache.Privacy
 	case len(x.Route.Spec.Auth) > 0,
 		x.ParentAuth,
 		asked.Credentials,
+		asked.OwnCredentials,
 		asked.ProxyIdentity,
 		x.Tenant != nil,
 		x.ClientCert != nil,

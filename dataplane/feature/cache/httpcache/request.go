@@ -15,6 +15,8 @@ type Request struct {
 	Range       bool
 	Credentials bool // the request has an Authorization header
 	Cookies     bool
+	// OwnCredentials means that another header has a name like that of a credential, which the service may check itself.
+	OwnCredentials bool
 	// ProxyIdentity means that a trusted proxy has identified the client in a header, as with a client certificate.
 	ProxyIdentity bool
 
@@ -31,11 +33,15 @@ func ParseRequest(fields []message.Field, s Settings) (r Request) {
 			r.Bypass = r.Bypass || removesHeaders(f.Value)
 		case f.ID == message.ClientIdentity: // the headers of other clients have lost this ID
 			r.ProxyIdentity = true
+		case f.ID == message.Underscored:
+			r.OwnCredentials = r.OwnCredentials || namesCredential(f.Name)
 		case f.ID != message.Other:
 		case message.EqualFold(f.Name, "cookie"):
 			r.Cookies = true
 		case message.EqualFold(f.Name, "authorization"):
 			r.Credentials = true
+		case namesCredential(f.Name):
+			r.OwnCredentials = true
 		case message.EqualFold(f.Name, "range"):
 			r.Range = true
 		case message.EqualFold(f.Name, "cache-control"), message.EqualFold(f.Name, "pragma"):
@@ -57,6 +63,24 @@ func ParseRequest(fields []message.Field, s Settings) (r Request) {
 		r.minFresh = d.MinFresh.Duration
 	}
 	return r
+}
+
+// namesCredential reports whether a header's name ends in "key" or "token", or contains "auth". A wrong guess only
+// costs hits.
+func namesCredential(name []byte) bool {
+	for i, c := range name {
+		switch rest := name[i:]; c | 0x20 {
+		case 'a':
+			if message.HasPrefixFold(rest, "auth") {
+				return true
+			}
+		case 'k', 't':
+			if message.EqualFold(rest, "key") || message.EqualFold(rest, "token") {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // removesHeaders reports whether a Connection header names other headers. The upstream does not get those headers,
