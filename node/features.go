@@ -50,6 +50,8 @@ func httpsRedirect(n *Node) httpsredirect.Config {
 		ListenerPort:    n.ports.HTTPSPort,
 		HasCertificate:  n.ports.HasCertificate,
 		GetsCertificate: n.automatic.GetsCertificate,
+
+		OrdersAtHandshake: n.automatic.OrdersAtHandshake,
 	}
 }
 

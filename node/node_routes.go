@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/dataplane/feature/httpsredirect"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/routes/meshroutes"
 	"github.com/meshgw/meshgw/routetable"
@@ -29,7 +30,11 @@ func (t tableNode) Missing() func(*routetable.CompiledRoute) []api.Pending {
 func (t tableNode) AdminAddress() string { return t.n.ports.Bound.Admin }
 
 func (t tableNode) ExplainIntercept(table *routetable.Table, r *routetable.Request, client netip.Addr) (all []string) {
-	if httpsRedirect(t.n).Applies(table, r) {
+	switch httpsRedirect(t.n).Decide(table, r) {
+	case httpsredirect.Serve:
+	case httpsredirect.Refuse:
+		all = append(all, "the request gets 503, because the route asks for a login and its host has no certificate yet")
+	case httpsredirect.Redirect:
 		all = append(all,
 			"the request is redirected to HTTPS, because of --https-redirect or because the route asks for a login")
 	}

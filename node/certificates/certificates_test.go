@@ -457,6 +457,9 @@ func TestWhichHostsCanExpectACertificate(t *testing.T) {
 		if got := (&Coordinator{Automatic: a}).GetsCertificate(host); got != want {
 			t.Errorf("%s: got %t, want %t", host, got, want)
 		}
+		if got := (&Coordinator{Automatic: a}).OrdersAtHandshake(host); got != (host == "a.customers.example") {
+			t.Errorf("%s: OrdersAtHandshake is %t", host, got)
+		}
 	}
 	if new(Coordinator).GetsCertificate("shop.example") {
 		t.Error("a node without --tls expects a certificate")

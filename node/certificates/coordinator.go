@@ -96,6 +96,16 @@ func (t *Coordinator) GetsCertificate(host string) bool {
 	return t.Automatic != nil && t.Automatic.covers(host)
 }
 
+// OrdersAtHandshake reports whether a host's certificate is ordered only when a client connects with TLS.
+func (t *Coordinator) OrdersAtHandshake(host string) bool {
+	if t.Automatic == nil {
+		return false
+	}
+	n := t.Automatic.names.Load()
+	name := normalName(host)
+	return !n.wants(name) && n.askURL(name) != ""
+}
+
 // SetTable passes on which hosts the route table has.
 func (t *Coordinator) SetTable(table *routetable.Table) {
 	if t.Automatic != nil {

@@ -1,5 +1,5 @@
 // Package httpsredirect sends the clients of the listener http to HTTPS, if the node has a certificate for their host.
-// A route that asks for a login is also redirected while its host waits for a certificate.
+// A route that asks for a login responds with 503 while its host waits for a certificate.
 package httpsredirect
 
 import (
@@ -33,7 +33,19 @@ type Config struct {
 	ListenerPort    func() int             // returns the port of the listener https
 	HasCertificate  func(host string) bool // reports whether that listener has a certificate for a host name or address
 	GetsCertificate func(host string) bool // reports whether the node orders a certificate for a host
+	// OrdersAtHandshake reports whether that order waits for a client to connect with TLS.
+	OrdersAtHandshake func(host string) bool
 }
+
+// Verdict says what becomes of a request without TLS.
+type Verdict int
+
+// The verdicts.
+const (
+	Serve    Verdict = iota // the request goes to its route
+	Redirect                // the client is sent to HTTPS
+	Refuse                  // the request needs HTTPS, which does not work yet
+)
 
 // New returns the feature.
 func New(cfg Config) feature.Feature {
@@ -44,23 +56,30 @@ func New(cfg Config) feature.Feature {
 	return feature
 }
 
-// Applies reports whether a request without TLS is redirected.
-func (c Config) Applies(table *routetable.Table, r *routetable.Request) bool {
+// Decide returns the verdict on a request without TLS.
+func (c Config) Decide(table *routetable.Table, r *routetable.Request) Verdict {
 	if !c.mayApply(table) || r.Listener != "http" {
-		return false
+		return Serve
 	}
 	if len(r.Host) == 0 || bytes.HasPrefix(r.Path, []byte(challengePath)) {
-		return false
+		return Serve
 	}
 	hit, ok := table.Match(r)
 	isLogin := ok && (needsHTTPS(hit.Rule.Spec) || isHandedToLogin(table, r, hit.Rule))
 	isExempt := ok && allowsHTTP(hit.Rule.Spec)
 	if !isLogin && (!c.On || isExempt) {
-		return false
+		return Serve
 	}
 	host := strings.Trim(string(r.Host), "[]")
-	// Until the certificate arrives, a failed handshake is better than a password in the clear.
-	return c.HasCertificate(host) || (isLogin && c.GetsCertificate(host))
+	switch {
+	case c.HasCertificate(host):
+		return Redirect
+	case !isLogin || !c.GetsCertificate(host):
+		return Serve
+	case c.OrdersAtHandshake(host):
+		return Redirect // without the redirect, the certificate might never be ordered
+	}
+	return Refuse // a redirect would end in a failed handshake, which explains nothing
 }
 
 func (c Config) mayApply(table *routetable.Table) bool {
@@ -117,13 +136,23 @@ func (c Config) intercept(x *exchange.Exchange) *feature.Response {
 	if announced := headers.IsPreflight(x.Method, x.Fields); announced != nil {
 		request.Method = announced
 	}
-	if !c.Applies(x.Table.Compiled, request) {
+	verdict := c.Decide(x.Table.Compiled, request)
+	if verdict == Serve {
 		return nil
 	}
 	if claimsHTTPS && !x.Trusted {
 		x.Result.Reject(problem.Error{
 			Code:   problem.RedirectLoop,
 			Detail: "The node redirects to HTTPS. A proxy reports that the client already uses HTTPS, but that proxy is not in --trusted-proxies.",
+		})
+		return nil
+	}
+	if verdict == Refuse {
+		x.Result.Reject(problem.Error{
+			Code:   problem.Unauthenticated,
+			Status: http.StatusServiceUnavailable,
+			Detail: "The login needs HTTPS, but " + string(x.Host) + " has no certificate yet. " +
+				"If it cannot get one, give the route tls: off or allow_http: true.",
 		})
 		return nil
 	}

@@ -88,7 +88,8 @@ routes:
   - {name: wiki, match: [{path_prefix: /wiki}], auth: [{basic: {file: /missing}}], upstream: app}
   - {name: camera, match: [{path_prefix: /camera}], auth: [{basic: {file: /missing}}], allow_http: true, upstream: app}`
 	cfg := httpsredirect.Config{ForLogins: true, ListenerPort: func() int { return 8443 }, HasCertificate: func(host string) bool { return host == "a.test" }}
-	cfg.GetsCertificate = func(host string) bool { return host == "new.test" }
+	cfg.GetsCertificate = func(host string) bool { return host == "new.test" || host == "customer.test" }
+	cfg.OrdersAtHandshake = func(host string) bool { return host == "customer.test" }
 	service := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	gateway := proxytest.Start(t, proxytest.Config{Routes: routes, Service: service}, func(*feature.Host) feature.Feature { return httpsredirect.New(cfg) })
 	const asksForPassword = "503" // the password file is missing
@@ -101,12 +102,15 @@ routes:
 		"a.test /camera": asksForPassword,
 		"b.test /wiki":   asksForPassword,
 
-		"new.test /":       "200",
-		"new.test /wiki":   "308 https://new.test/wiki",
-		"new.test /camera": asksForPassword,
+		"new.test /":          "200",
+		"customer.test /wiki": "308 https://customer.test/wiki",
+		"new.test /camera":    asksForPassword,
 	} {
 		host, target, _ := strings.Cut(request, " ")
 		expect(t, gateway.Get(target, "Host: "+host, "Authorization: Basic YTpi"), request, want)
+	}
+	if r := gateway.Get("/wiki", "Host: new.test"); r.Status != 503 || !strings.Contains(string(r.Body), "new.test has no certificate") {
+		t.Errorf("a host that waits for its certificate got %d: %s", r.Status, r.Body)
 	}
 	expect(t, gateway.Get("/wiki", "Host: a.test", "Authorization: Basic YTpi", "X-Forwarded-Proto: https"), "HTTPS at an untrusted proxy", asksForPassword)
 }
