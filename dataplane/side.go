@@ -53,6 +53,7 @@ func (s *Server) derive(from *exchange.Exchange, at stage, fields []message.Fiel
 		x.QueryKeys = bytes.Clone(from.QueryKeys) // its own route decides whether they count
 		x.ClientCert = from.ConnCert              // its own route decides whether the certificate counts
 		x.ParentAuth = from.ParentAuth || len(from.Route.Spec.Auth) > 0
+		x.Scratch.ParentHeaders = slices.Clone(from.AuthHeaders)
 		return sub
 	}
 

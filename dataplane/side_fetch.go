@@ -40,8 +40,9 @@ func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.
 		return nil
 	}
 	if !from.Authenticated { // the request was rejected by its authentication or earlier, so no credential is verified
-		from.AuthHeaders = slices.Concat(from.Route.Auth.CopiedHeaders, credentials.Headers(from.Route.CompiledRoute))
+		from.AuthHeaders = slices.Concat(from.Route.Auth.WithheldHeaders, credentials.Headers(from.Route.CompiledRoute))
 	}
+	from.AuthHeaders = slices.Concat(from.AuthHeaders, from.Table.IdentityHeaders(upstream))
 	fields, _ := p.server.inheritedFields(from)
 	fields = slices.DeleteFunc(fields, func(f message.Field) bool { return isWithheld(from.Route, &f) })
 	sub := p.server.derive(from, stageIdentified, fields)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/step/admit"
 	"github.com/meshgw/meshgw/dataplane/upstream/endpoint"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/internal/telemetry/limitwaits"
@@ -344,3 +345,7 @@ type UnansweredStatus struct {
 	Since    time.Time
 	InUse    bool // the endpoint still gets requests
 }
+
+// LastForwarder returns the latest untrusted peer that has forwarded a request for an address which a list refuses. It
+// returns nil if there has been none.
+func (s *Server) LastForwarder() *admit.Forwarder { return s.access.LastForwarder() }

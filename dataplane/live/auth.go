@@ -22,6 +22,7 @@ type Auth struct {
 	NeedsAll         bool            // all of them must
 	AsksService      bool            // one of them is forward
 	CopiedHeaders    []string        // headers that only auth services may set
+	WithheldHeaders  []string        // CopiedHeaders, and those that the auth of other routes sets for the same upstreams
 	MissingChallenge []message.Field // challenges if there are no credentials
 	InvalidChallenge []message.Field // challenges if the credentials are wrong
 }
@@ -78,6 +79,7 @@ func (b *AuthBuilder) build(r *routetable.CompiledRoute, p *Table) (*Auth, error
 			a.CopiedHeaders = append(a.CopiedHeaders, m.Forward.CopyHeaders...)
 		}
 	}
+	a.WithheldHeaders = p.withheldHeaders(r, a.CopiedHeaders)
 	return a, nil
 }
 

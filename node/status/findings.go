@@ -22,7 +22,19 @@ func (rep *Reporter) ownFindings() []api.Finding {
 		rep.diskProblems().findings(node),
 		emptyRegionFindings(rep.emptyRegions()),
 		featureFindings(node, rep.FeatureProblems()),
+		rep.untrustedProxyFindings(node),
 	)
+}
+
+// untrustedProxyFindings names a peer that seems to be a load balancer which the node's settings do not list.
+func (rep *Reporter) untrustedProxyFindings(node string) []api.Finding {
+	last := rep.Plane.LastForwarder()
+	if last == nil || time.Since(last.At) > doctor.Recent {
+		return nil
+	}
+	what := last.Peer.String() + " forwards requests for public addresses that an address list refuses, " +
+		"but is not a trusted proxy: if it is your load balancer, add it to --trusted-proxies"
+	return doctor.Each("proxy_untrusted", []string{what}, doctor.OnNode(node, "meshgw requests"))
 }
 
 // featureFindings reports the failures of features whose routes are still served.

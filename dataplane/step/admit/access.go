@@ -2,11 +2,13 @@ package admit
 
 import (
 	"net/netip"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/metrics"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 )
 
@@ -20,6 +22,8 @@ type Access struct {
 
 	IsIncomplete   func() bool            // see dataplane.Config.IsIncomplete
 	PlanHasRegions func(plan string) bool // see dataplane.Config.PlanHasRegions
+
+	forwarder atomic.Pointer[Forwarder]
 }
 
 // CheckAddress rejects banned clients, and those that the access lists of the table exclude, before
@@ -29,6 +33,9 @@ func (a *Access) CheckAddress(x *exchange.Exchange) bool {
 		return denyAddress(x, a.Denied.Ban)
 	}
 	if !x.Table.Compiled.Access().Admits(x.Client) {
+		return denyAddress(x, a.Denied.Access)
+	}
+	if x.FieldIDs.Has(message.XForwardedFor) && !a.admitsForwarded(x, tableAdmits) {
 		return denyAddress(x, a.Denied.Access)
 	}
 	return true

@@ -4,6 +4,7 @@ package admit
 
 import (
 	"github.com/meshgw/meshgw/dataplane/exchange"
+	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 	"github.com/meshgw/meshgw/failover"
 	"github.com/meshgw/meshgw/routetable"
@@ -46,7 +47,8 @@ func (a *Access) checkRequest(x *exchange.Exchange) bool {
 		return false
 	case r.Unservable != "":
 		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: r.Unservable})
-	case !r.AdmitsAddress(x.Client):
+	case !r.AdmitsAddress(x.Client),
+		x.FieldIDs.Has(message.XForwardedFor) && !a.admitsForwarded(x, routeAdmits):
 		return denyAddress(x, a.Denied.Route)
 	case r.MaxBody > 0 && x.Length > r.MaxBody && !x.GRPC:
 		return x.Result.Reject(problem.BodyTooLarge())

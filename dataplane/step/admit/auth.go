@@ -37,10 +37,13 @@ type Authentication struct {
 
 // authenticate accepts a request that one of the rule's methods accepts, or all. It runs after the
 // cheaper checks of admit, and before limits, which may count by tenant. From then on the client's
-// values of copy_headers are ignored, even if no auth service was asked.
+// values of the route's WithheldHeaders are ignored, even if no auth service was asked.
 func (an *Authentication) authenticate(x *exchange.Exchange, access *Access) bool {
 	admitting, accepted := an.checkMethods(x, access)
-	x.AuthHeaders = x.Route.Auth.CopiedHeaders
+	x.AuthHeaders = x.Route.Auth.WithheldHeaders
+	if x.ParentAuth {
+		keepVerifiedByParent(x)
+	}
 	x.Authenticated = accepted && !x.Preflight
 	if x.Authenticated && len(x.Route.Auth.Methods) > 1 && !x.Route.Auth.NeedsAll {
 		access.removeUnverified(x, admitting)
@@ -49,6 +52,13 @@ func (an *Authentication) authenticate(x *exchange.Exchange, access *Access) boo
 		x.APIKey = credentials.KeyLabel{} // another method has identified the client
 	}
 	return accepted
+}
+
+// keepVerifiedByParent lets a subrequest keep the headers that its parent's auth has set, unless its own auth sets them.
+func keepVerifiedByParent(x *exchange.Exchange) {
+	x.AuthHeaders = slices.DeleteFunc(slices.Clone(x.AuthHeaders), func(name string) bool {
+		return slices.Contains(x.Scratch.ParentHeaders, name) && !slices.Contains(x.Route.Auth.CopiedHeaders, name)
+	})
 }
 
 // checkMethods reports whether the rule's methods accept a request. admitting is the position of the method that has

@@ -1,14 +1,10 @@
 package match
 
 import (
-	"bytes"
 	"net/netip"
-	"slices"
-	"strconv"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/routetable/canonical"
 )
 
@@ -21,24 +17,16 @@ const (
 // read, the client is unknown. hops is the entry's position from the right, beginning with 1, or 0 for the peer itself.
 func (id *Identifier) clientBehindProxies(x *exchange.Exchange) (client netip.Addr, hops int) {
 	client = x.Peer
-	for _, f := range slices.Backward(x.Fields) {
-		if f.ID != message.XForwardedFor {
-			continue
+	for hop := range exchange.ForwardedHops(x.Fields) {
+		hops++
+		ip, ok := exchange.ParseForwardedAddr(hop)
+		if !ok {
+			id.warnOfUnreadable(x, hop)
+			return canonical.UnknownClient(), hops
 		}
-		for rest := f.Value; len(rest) > 0; {
-			comma := bytes.LastIndexByte(rest, ',')
-			hop := bytes.Trim(rest[comma+1:], " \t")
-			rest = rest[:max(comma, 0)]
-			hops++
-			ip, ok := parseForwardedAddr(hop)
-			if !ok {
-				id.warnOfUnreadable(x, hop)
-				return canonical.UnknownClient(), hops
-			}
-			client = ip
-			if !id.IsTrustedProxy(ip) {
-				return client, hops
-			}
+		client = ip
+		if !id.IsTrustedProxy(ip) {
+			break
 		}
 	}
 	return client, hops
@@ -55,19 +43,4 @@ func (id *Identifier) warnOfUnreadable(x *exchange.Exchange, entry []byte) {
 		Stringer("peer", x.Peer).
 		Str("client", string(entry[:min(len(entry), maxLoggedEntry)])).
 		Msg("the client is unknown and passes no address list, because its entry in X-Forwarded-For is not an address")
-}
-
-// parseForwardedAddr parses an address, with or without port and brackets. Azure's Application Gateway appends the port
-// to an IPv6 address without brackets. If such an entry is also an address, as 2001:db8::7:4711 is, it is read as one.
-func parseForwardedAddr(hop []byte) (netip.Addr, bool) {
-	ip, err := netip.ParseAddr(string(bytes.Trim(hop, "[]")))
-	if colon := bytes.LastIndexByte(hop, ':'); err != nil && colon >= 0 && isPort(hop[colon+1:]) {
-		ip, err = netip.ParseAddr(string(bytes.Trim(hop[:colon], "[]")))
-	}
-	return ip.Unmap().WithZone(""), err == nil
-}
-
-func isPort(text []byte) bool {
-	_, err := strconv.ParseUint(string(text), 10, 16)
-	return err == nil
 }

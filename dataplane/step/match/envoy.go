@@ -46,7 +46,7 @@ func (id *Identifier) takeClientFromEnvoy(x *exchange.Exchange) bool {
 		})
 	}
 	address, count := x.Find(message.XForwardedFor)
-	client, ok := parseForwardedAddr(address)
+	client, ok := exchange.ParseForwardedAddr(address)
 	if !ok || count > 1 || bytes.ContainsRune(address, ',') { // the zone of an IPv6 address could hide a list
 		return x.Result.Reject(*problem.Invalid(400, "Envoy must send exactly one address in X-Forwarded-For."))
 	}

@@ -31,7 +31,7 @@ func FuzzForwardedFor(f *testing.F) {
 			if hops[i] == "" && beginsField {
 				continue // an empty field, or a leading comma
 			}
-			ip, ok := parseForwardedAddr([]byte(strings.Trim(hops[i], " \t")))
+			ip, ok := exchange.ParseForwardedAddr([]byte(strings.Trim(hops[i], " \t")))
 			if !ok {
 				want = netip.IPv6Unspecified()
 				break

@@ -1,0 +1,66 @@
+package admit_test
+
+import (
+	"io"
+	"net/http"
+	"testing"
+
+	"github.com/meshgw/meshgw/test/proxytest"
+)
+
+func TestTheAddressForWhichAnUntrustedPeerForwardsMustPassTheListsToo(t *testing.T) {
+	t.Parallel()
+	gateway := proxytest.Start(t, proxytest.Config{Routes: `
+access: [{name: all, deny: [198.51.100.0/24]}]
+routes:
+  - {name: site, match: {path: /}, respond: {status: 200}}
+  - {name: allow, match: {path: /allow}, allow: [127.0.0.0/8, 192.0.2.0/24], respond: {status: 200}}
+  - {name: deny, match: {path: /deny}, deny: [203.0.113.0/24], respond: {status: 200}}
+  - {name: office, match: {path: /office}, allow: [192.0.2.0/24], respond: {status: 200}}
+  - {name: inside, match: [{path: /in, client_ip: [127.0.0.0/8]}, {path: /any}], respond: {status: 200}}
+  - {name: outside, match: {path: /in}, respond: {status: 202}}`})
+	for _, c := range []struct {
+		path, forwardedFor string
+		want               int
+	}{
+		{"/", "203.0.113.9", 200},
+		{"/", "198.51.100.1", 403},
+		{"/allow", "203.0.113.9", 403},
+		{"/allow", `", 192.0.2.1, 203.0.113.9:4711, 10.0.0.1`, 403},
+		{"/allow", "2001:db8::1", 403},
+		{"/allow", "203.0.113.9, 192.0.2.1", 200},
+		{"/allow", "10.0.0.1, 100.64.0.1", 200},
+		{"/deny", "203.0.113.9", 403},
+		{"/office", "192.0.2.1", 403},
+		{"/in", "10.0.0.1", 200},
+		{"/in", "203.0.113.9", 403},
+		{"/any", "203.0.113.9", 200},
+	} {
+		if got := gateway.Get(c.path, "X-Forwarded-For: "+c.forwardedFor).Status; got != c.want {
+			t.Errorf("%s for %s: got %d, want %d", c.path, c.forwardedFor, got, c.want)
+		}
+	}
+}
+
+func TestNoRoutePassesOnAHeaderThatAuthSetsForTheSameUpstream(t *testing.T) {
+	t.Parallel()
+	service := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Remote-User", "ann") // as the auth service
+		for _, name := range []string{"Remote-User", "Remote.User", "X-Plan", "Authorization"} {
+			_, _ = io.WriteString(w, r.Header.Get(name))
+		}
+	})
+	gateway := proxytest.Start(t, proxytest.Config{Service: service, Routes: `
+upstreams: [{name: app, endpoints: ["${SERVICE}"]}, {name: other, endpoints: ["${SERVICE}"]}]
+routes:
+  - {name: app, match: {path: /app}, upstream: app, auth: {forward: {url: "${SERVICE}", copy_headers: [Remote-User, authorization]}}}
+  - {name: keys, match: {path: /keys}, upstream: app, auth: {api_key: {}}, request_headers: {set: {x-plan: "${tenant.plan}"}}}
+  - {name: open, match: {path: /open}, upstream: app}
+  - {name: other, match: {path: /other}, upstream: other}`})
+	for path, want := range map[string]string{"/app": "ann", "/open": "own", "/other": "admin,alias,gold,own"} {
+		got := gateway.Get(path, "Remote-User: admin,", "Remote.User: alias,", "X-Plan: gold,", "Authorization: own")
+		if string(got.Body) != want {
+			t.Errorf("%s: the service got %q, want %q", path, got.Body, want)
+		}
+	}
+}
