@@ -138,6 +138,9 @@ func (f *routeFile) apply(read readFiles) error {
 		return err
 	}
 	p, err := f.commit(file, read.sum, change)
+	if _, isRefused := errors.AsType[routetable.Problems](err); isRefused {
+		f.revokeDespiteMistakes(file, change)
+	}
 	if err != nil {
 		return cmp.Or(f.saveIfChanged(change.Pending(table, errors.Is(err, ErrOnTrial))), err)
 	}

@@ -35,15 +35,9 @@ func (f *routeFile) edit(file *routefile.File, sum string, c filesync.Edit) (*re
 		ifDigest = replica.NewStore("").Table().Digest()
 	}
 	apply := func(keep func(routetable.ID) bool) (*replica.PreparedEdit, routetable.Problems, error) {
-		edit := replica.Edit{
-			Source:   f.path,
-			Part:     true,
-			Delete:   c.Remove,
-			Author:   filesync.Author(f.path),
-			Message:  "route file changed",
-			At:       f.routes.cfg.Now(),
-			IfDigest: ifDigest,
-		}
+		edit := f.newEdit()
+		edit.Delete = c.Remove
+		edit.IfDigest = ifDigest
 		if err := f.check(file.Part(keep), sum, edit); err != nil {
 			return nil, nil, err
 		}
@@ -80,6 +74,17 @@ func (f *routeFile) edit(file *routefile.File, sum string, c filesync.Edit) (*re
 			Msg("route file applied with warnings; meshgw routes validate lists them")
 	}
 	return p, nil
+}
+
+// newEdit returns an edit by the file that changes nothing yet.
+func (f *routeFile) newEdit() replica.Edit {
+	return replica.Edit{
+		Source:  f.path,
+		Part:    true,
+		Author:  filesync.Author(f.path),
+		Message: "route file changed",
+		At:      f.routes.cfg.Now(),
+	}
 }
 
 // check returns an error as long as a change of the file is not to be applied: a node could not serve it, or

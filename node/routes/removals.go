@@ -10,10 +10,15 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/rs/zerolog"
+
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/text/printable"
 	"github.com/meshgw/meshgw/node/tenants/placement"
 	"github.com/meshgw/meshgw/routetable"
+	"github.com/meshgw/meshgw/routetable/filesync"
 	"github.com/meshgw/meshgw/routetable/replica"
+	"github.com/meshgw/meshgw/routetable/routefile"
 )
 
 // Nothing is taken away from a tenant on trial. The clients of the old table would keep it, and a rollback of the trial
@@ -46,17 +51,61 @@ func checkNoLoss(p *replica.PreparedEdit) error {
 // applyLosses applies the part of p that takes something away from tenants, and reports whether there is such a part.
 // edit is the edit of the watched file from which p was prepared.
 func (f *routeFile) applyLosses(p *replica.PreparedEdit, edit replica.Edit) (isChanged bool, err error) {
-	losses, heirs := splitLosses(p.Diff())
+	losses, heirs := splitLosses(tenantChanges(p.Diff()))
 	if len(losses) == 0 {
 		return false, nil
 	}
 	refusal := keepCellsThatNeedTheTrial(losses, f.routes.store.Table(), p)
+	if isChanged, err = f.applyAhead(losses, heirs, edit); isChanged {
+		return true, nil
+	}
+	return false, cmp.Or(err, refusal)
+}
+
+// revokeDespiteMistakes applies what a refused change takes away from tenants, so that a mistake in a route keeps no
+// removed key valid. Moves to other cells wait, because they may need the refused routes.
+func (f *routeFile) revokeDespiteMistakes(file *routefile.File, change *filesync.Change) {
+	table := f.routes.store.Table()
+	if change.Before.Path != f.path || f.record.IsOverruled(table) {
+		return // nothing of this file is in use yet, or the next look drops the change
+	}
+	var changes []tenantChange
+	for _, t := range file.Spec.Tenants {
+		if !change.Edit.Write[t.ID()] {
+			continue
+		}
+		c := tenantChange{after: &t}
+		if stored := table.Tenant(t.Name); stored != nil {
+			c.before = stored.Spec
+			t.Cell = stored.Spec.Cell
+		}
+		changes = append(changes, c)
+	}
+	for _, object := range change.Edit.Remove {
+		if id := routetable.ParseID(object); id.Kind == routetable.KindTenant && table.Tenant(id.Name) != nil {
+			changes = append(changes, tenantChange{before: table.Tenant(id.Name).Spec})
+		}
+	}
+	losses, heirs := splitLosses(changes)
+	if len(losses) == 0 {
+		return
+	}
+	if _, err := f.applyAhead(losses, heirs, f.newEdit()); err != nil {
+		f.log.Error().
+			Str(zerolog.ErrorFieldName, printable.RedactProblems(err.Error())).
+			Str("file", f.path).
+			Msg("could not apply what the refused route file takes away from tenants")
+	}
+}
+
+// applyAhead applies the result of splitLosses, and reports whether that has changed the table.
+func (f *routeFile) applyAhead(losses, heirs []tenantChange, edit replica.Edit) (isChanged bool, err error) {
 	applied, err := f.applyAccess(slices.Concat(losses, heirs), edit)
-	if err != nil && len(heirs) > 0 { // an heir may need something that only the trial has
+	if err != nil && len(heirs) > 0 { // an heir may need something that only the rest of the file has
 		applied, err = f.applyAccess(losses, edit)
 	}
 	if err != nil || applied.NoChange() {
-		return false, cmp.Or(err, refusal)
+		return false, err
 	}
 	f.log.Info().
 		Str("file", f.path).
@@ -69,13 +118,21 @@ func (f *routeFile) applyLosses(p *replica.PreparedEdit, edit replica.Edit) (isC
 // tenantChange has a tenant before and after an edit. Each is nil while the tenant does not exist.
 type tenantChange struct{ before, after *routetable.Tenant }
 
+// tenantChanges parses changes. Those of other kinds have neither tenant.
+func tenantChanges(changes []replica.Change) []tenantChange {
+	all := make([]tenantChange, len(changes))
+	for i, c := range changes {
+		all[i] = tenantChange{routetable.ParseTenant(c.Kind, c.Before), routetable.ParseTenant(c.Kind, c.After)}
+	}
+	return all
+}
+
 // splitLosses returns the changes that take something away from a tenant, and the other changes that give a tenant the
 // credentials of these, as a rename does. Clients whose credentials stay in the file must not wait for a trial.
-func splitLosses(changes []replica.Change) (losses, heirs []tenantChange) {
+func splitLosses(changes []tenantChange) (losses, heirs []tenantChange) {
 	formerKeys := map[string]bool{}
 	var formerIdentities []*routetable.Tenant
-	for _, c := range changes {
-		t := tenantChange{routetable.ParseTenant(c.Kind, c.Before), routetable.ParseTenant(c.Kind, c.After)}
+	for _, t := range changes {
 		if t.before.LossIn(t.after) == "" {
 			heirs = append(heirs, t)
 			continue
