@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"time"
 
@@ -29,6 +30,8 @@ It exits with 1 if some requests would not be served as the labels ask.`,
 		Args:    cli.NoArgs,
 	}
 	printsRoutes := cmd.Flags().Bool("routes", false, "also print the route file that the labels produce")
+	cmd.Flags().StringVar(&s.traefikStaticFile, "traefik-static-file", "",
+		"`FILE` with Traefik's static configuration, to check the middlewares of its entry points")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := s.complete(); err != nil {
 			return cli.Usage(err)
@@ -75,6 +78,16 @@ func (s *settings) check(ctx context.Context, out io.Writer, printsRoutes bool) 
 			report.WriteString(printable.Line("note: --traefik-file: "+err.Error()) + "\n")
 		}
 	}
+	if s.readsTraefik {
+		problems, note := s.checkEntryPoints(ctx)
+		for _, problem := range problems {
+			faults++
+			report.WriteString(printable.Line("error: "+problem) + "\n")
+		}
+		if note != "" {
+			report.WriteString("note: " + note + "\n")
+		}
+	}
 	for _, n := range p.Notes {
 		kind := "note"
 		if n.IsFault {
@@ -92,6 +105,48 @@ func (s *settings) check(ctx context.Context, out io.Writer, printsRoutes bool) 
 		return err
 	}
 	return errors.New("some requests would not be served as the labels ask")
+}
+
+// checkEntryPoints compares the flags with Traefik's static configuration. A middleware of an entry point guards routers
+// whose labels do not mention it.
+func (s *settings) checkEntryPoints(ctx context.Context) (problems []string, note string) {
+	compare := func(source string, static traefik.Static) {
+		for _, pair := range static.Unrepeated(s.traefik) {
+			const format = "%s: the middleware of an entry point would be dropped: add --traefik-entrypoint-middlewares %s"
+			problems = append(problems, fmt.Sprintf(format, source, pair))
+		}
+	}
+	if s.traefikStaticFile != "" {
+		static, err := readStaticFile(s.traefikStaticFile)
+		if err != nil {
+			return []string{"--traefik-static-file: " + err.Error()}, ""
+		}
+		compare(s.traefikStaticFile, static)
+	}
+	const advice = "name its static configuration with --traefik-static-file"
+	launches, err := s.engine.Launches(ctx, traefik.IsProgram)
+	if err != nil {
+		return append(problems, "look for Traefik's container: "+err.Error()), ""
+	}
+	if len(launches) == 0 && s.traefikStaticFile == "" {
+		return nil, "no container runs Traefik, so the middlewares of its entry points are not checked: " + advice
+	}
+	for _, l := range launches {
+		static, isComplete := traefik.StaticOf(l)
+		if !isComplete && s.traefikStaticFile == "" {
+			problems = append(problems, "container "+l.Name+": Traefik may read its entry points from a file: "+advice)
+		}
+		compare("container "+l.Name, static)
+	}
+	return problems, ""
+}
+
+func readStaticFile(path string) (traefik.Static, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return traefik.Static{}, err
+	}
+	return traefik.ParseStatic(path, data)
 }
 
 // noteSwarmTasks names the containers of Swarm services. Their deploy.labels belong to the service, so no container shows

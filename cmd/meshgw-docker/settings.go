@@ -31,6 +31,9 @@ type settings struct {
 	traefik      traefik.Settings
 	traefikFile  string
 
+	entryPointMiddlewares []string // each is ENTRYPOINT=MIDDLEWARE
+	traefikStaticFile     string   // only for check
+
 	// These fields are set by complete.
 	node   *api.Client
 	engine *engine.Client
@@ -80,6 +83,12 @@ func (s *settings) addFlags(root *cobra.Command) {
 		"traefik-entrypoints",
 		nil,
 		"the listener for each of Traefik's entry points, as `NAME=LISTENER,...`; web and http mean http, and websecure, web-secure and https mean https",
+	)
+	flags.StringSliceVar(
+		&s.entryPointMiddlewares,
+		"traefik-entrypoint-middlewares",
+		nil,
+		"the middlewares that precede those of each router on an entry point, as `ENTRYPOINT=MIDDLEWARE,...`",
 	)
 	flags.StringVar(
 		&s.traefikFile,
@@ -142,14 +151,23 @@ func (s *settings) complete() (err error) {
 }
 
 func (s *settings) completeTraefik() (err error) {
-	hasEntryPoints := len(s.traefik.EntryPoints)+len(s.traefik.DefaultEntryPoints) > 0
+	hasEntryPoints := len(s.traefik.EntryPoints)+len(s.traefik.DefaultEntryPoints)+len(s.entryPointMiddlewares) > 0
 	hasTLS := s.traefik.TLS != routetable.UpstreamTLS{}
-	hasTraefikFlag := s.traefik.ExposedByDefault || hasEntryPoints || hasTLS || s.traefikFile != ""
+	hasFile := s.traefikFile != "" || s.traefikStaticFile != ""
+	hasTraefikFlag := s.traefik.ExposedByDefault || hasEntryPoints || hasTLS || hasFile
 	if !s.readsTraefik && hasTraefikFlag {
 		return errors.New("the flags that begin with --traefik- need --traefik")
 	}
 	if s.traefik.TLS.InsecureSkipVerify && s.traefik.TLS.CA != "" {
 		return errors.New("--traefik-root-ca cannot be combined with --traefik-insecure-skip-verify")
+	}
+	s.traefik.Middlewares = map[string][]string{}
+	for _, pair := range s.entryPointMiddlewares {
+		name, middleware, _ := strings.Cut(strings.ToLower(strings.TrimSpace(pair)), "=")
+		if name == "" || middleware == "" {
+			return fmt.Errorf("--traefik-entrypoint-middlewares: %q is not ENTRYPOINT=MIDDLEWARE", pair)
+		}
+		s.traefik.Middlewares[name] = append(s.traefik.Middlewares[name], middleware)
 	}
 	if s.traefik.File, err = readTraefikFile(s.traefikFile); err != nil {
 		return fmt.Errorf("--traefik-file: %w", err)

@@ -16,6 +16,9 @@ import (
 // Config describes a container.
 type Config struct {
 	Name        string
+	Image       string
+	Args, Env   []string
+	Mounts      []string // paths inside the container
 	Labels      map[string]string
 	Ports       []int // it exposes these ports, and listens on them
 	HasCheck    bool  // it has a health check, which passes when the test calls SetHealth

@@ -107,7 +107,7 @@ func (e *Engine) list(r *http.Request) any {
 		status := "Up 2 seconds" + map[string]string{"starting": " (health: starting)", "healthy": " (healthy)", "unhealthy": " (unhealthy)"}[c.health]
 		if c.state == "running" || r.FormValue("all") == "1" {
 			all = append(all, object{
-				"Id": c.id, "Names": []string{"/" + c.Name}, "Labels": c.Labels, "Created": c.Created, "State": c.state, "Status": status,
+				"Id": c.id, "Names": []string{"/" + c.Name}, "Image": c.Image, "Labels": c.Labels, "Created": c.Created, "State": c.state, "Status": status,
 				"HostConfig": object{"NetworkMode": c.NetworkMode}, "NetworkSettings": object{"Networks": c.networks()},
 			})
 		}
@@ -137,9 +137,14 @@ func (e *Engine) inspect(r *http.Request) any {
 	for _, port := range c.Ports {
 		ports[fmt.Sprintf("%d/tcp", port)] = nil
 	}
+	var mounts []object
+	for _, path := range c.Mounts {
+		mounts = append(mounts, object{"Destination": path})
+	}
 	return object{
+		"Args": c.Args, "Mounts": mounts,
 		"Id": c.id, "Name": "/" + c.Name, "State": state, "HostConfig": object{"NetworkMode": c.NetworkMode},
-		"Config":          object{"Labels": c.Labels, "ExposedPorts": ports, "StopSignal": c.StopSignal},
+		"Config":          object{"Labels": c.Labels, "ExposedPorts": ports, "StopSignal": c.StopSignal, "Env": c.Env},
 		"NetworkSettings": object{"Networks": c.networks(), "Ports": ports},
 	}
 }

@@ -29,7 +29,7 @@ var (
 	controlPattern = regexp.MustCompile(`\{\{-?\s*(?:if|else|range|with|define|block|template)\b`)
 )
 
-// document is a decoded file of the dynamic configuration.
+// document is a decoded configuration file.
 type document struct {
 	root  map[string]any
 	flaws []error
@@ -37,6 +37,15 @@ type document struct {
 
 // decodeFile fails if it cannot tell which objects a file defines.
 func decodeFile(name string, data []byte) (*document, error) {
+	d, err := decodeDocument(name, data)
+	if err != nil {
+		return nil, err
+	}
+	return d, d.checkOutline()
+}
+
+// decodeDocument decodes a file of either configuration.
+func decodeDocument(name string, data []byte) (*document, error) {
 	isTOML := strings.EqualFold(filepath.Ext(name), ".toml")
 	decode := textfile.DecodeYAML
 	if isTOML {
@@ -62,7 +71,7 @@ func decodeFile(name string, data []byte) (*document, error) {
 	case err != nil:
 		return nil, err
 	}
-	return d, d.checkOutline()
+	return d, nil
 }
 
 // mark records a flaw, and returns the text that replaces it.

@@ -48,13 +48,11 @@ func (t *translator) parseRouter(d definition) *router {
 		service:    localName(o.take("service")),
 		closedOn:   map[string]error{},
 	}
-	r.middlewares, r.chainErr = t.resolve(c, o.takeList("middlewares"))
-	r.guards = guardsOf(r.middlewares, r.chainErr)
-	hidesPaths := slices.ContainsFunc(r.middlewares, func(d definition) bool {
-		return d.hasType("redirectregex", "replacepath", "replacepathregex")
-	})
-	usesOtherService := r.service != "" && c.services[r.service] == nil
-	r.restricts = len(r.guards) > 0 || hidesPaths || usesOtherService
+	var tls options
+	tls, r.usesTLS = o.takeSection("tls")
+	entryPoints := t.entryPoints(o.takeList("entrypoints"))
+	t.setListeners(r, entryPoints)
+	t.setMiddlewares(r, entryPoints, o.takeList("middlewares"))
 	if o.take("rule") == "" {
 		t.plan.Remark(
 			c.Container,
@@ -66,9 +64,6 @@ func (t *translator) parseRouter(d definition) *router {
 	t.parseTerms(r)
 	r.priority, _ = strconv.ParseInt(o.take("priority"), 0, 64) // checkSpelling has checked it
 	r.priority = cmp.Or(r.priority, int64(len(c.ruleOf(d.name))))
-	var tls options
-	tls, r.usesTLS = o.takeSection("tls")
-	t.setListeners(r, t.entryPoints(o.takeList("entrypoints")))
 	if len(r.terms) == 0 || len(r.listeners) == 0 {
 		return nil
 	}
@@ -79,6 +74,27 @@ func (t *translator) parseRouter(d definition) *router {
 		r.err = fmt.Errorf("the option %s is not supported", o.keys()[0])
 	}
 	return r
+}
+
+// setMiddlewares resolves the middlewares of a router's entry points, followed by its own.
+func (t *translator) setMiddlewares(r *router, entryPoints, own []string) {
+	c := r.owner
+	first, isUniform := t.entryPointMiddlewares(r, entryPoints)
+	if !isUniform {
+		t.plan.Fault(
+			c.Container,
+			r.label+".entrypoints",
+			"the router's entry points have different middlewares, and it gets all of them everywhere: "+
+				"give each entry point a router of its own",
+		)
+	}
+	r.middlewares, r.chainErr = t.resolve(c, append(first, own...))
+	r.guards = guardsOf(r.middlewares, r.chainErr)
+	hidesPaths := slices.ContainsFunc(r.middlewares, func(d definition) bool {
+		return d.hasType("redirectregex", "replacepath", "replacepathregex")
+	})
+	usesOtherService := r.service != "" && c.services[r.service] == nil
+	r.restricts = len(r.guards) > 0 || hidesPaths || usesOtherService
 }
 
 // parseTerms keeps the alternatives of the rule that a route can match. If a router that restricts requests loses an

@@ -6,7 +6,8 @@
 // container.go reads the labels, and file.go and decode.go read the dynamic configuration. router.go parses routers,
 // order.go decides how they compete, route.go builds the routes, and service.go builds the upstreams. rule.go parses rules, and
 // paths.go and pattern.go convert path conditions. chain.go resolves the middlewares, which middleware.go, auth.go,
-// headers.go and redirect.go translate. proxied.go adds the routes for a load balancer that ends TLS.
+// headers.go and redirect.go translate. proxied.go adds the routes for a load balancer that ends TLS. static.go
+// handles the middlewares of entry points.
 package traefik
 
 import (
@@ -22,7 +23,7 @@ import (
 const Prefix = "traefik."
 
 // Caveat names the differences that no label shows.
-const Caveat = "Traefik's static configuration and the routers of its other providers are not read, so middlewares, redirects and TLS options of entry points do not apply"
+const Caveat = "the redirects and TLS options of Traefik's entry points, and the routers of its other providers, do not apply"
 
 // Slashes names a difference that applies to all routers.
 const Slashes = "Traefik merges repeated slashes in a path, but meshgw passes them on, and can reject a path that begins with // with 400"
@@ -33,6 +34,9 @@ type Settings struct {
 	EntryPoints      map[string]string // the listener for each entry point, in addition to the usual names
 
 	DefaultEntryPoints []string // the entry points for routers that name none
+
+	// Middlewares has the middlewares of each entry point, by its name in lower case.
+	Middlewares map[string][]string
 
 	TLS  routetable.UpstreamTLS // the settings for containers that speak HTTPS
 	File *File                  // nil if the user has named no file
