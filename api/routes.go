@@ -53,6 +53,10 @@ type ApplyOptions struct {
 	// alone, unless they write them by name. Empty = the change is one of people.
 	Source string
 
+	// CheckGuards refuses a change with Source that leaves a guard open, as every other change is refused. Without it,
+	// such a change only gets warnings, because a controller cannot correct its routes.
+	CheckGuards bool
+
 	// Partial means that the file has only the new and changed objects of Source, so only the objects in Delete are
 	// deleted.
 	Partial bool

@@ -71,11 +71,23 @@ func (f *routeFiles) apply(
 	if err := f.checkEmptied(ctx, client, o); err != nil {
 		return api.Applied{}, err
 	}
-	applied, err := client.Apply(ctx, f.doc, o)
+	applied, err := f.send(ctx, client, o)
 	if len(applied.Warnings) > 0 {
 		printf(warn, "%v\n", f.located(routetable.Warning, applied.Warnings))
 	}
 	return applied, f.locatedError(err)
+}
+
+// send makes the change. Unlike a controller, the author of the files can correct an open guard, so a change with
+// --source asks for the same check as any other.
+func (f *routeFiles) send(ctx context.Context, client *api.Client, o api.ApplyOptions) (api.Applied, error) {
+	checked := o
+	checked.CheckGuards = o.Source != ""
+	applied, err := client.Apply(ctx, f.doc, checked)
+	if p, _ := errors.AsType[*api.Problem](err); checked.CheckGuards && p.IsTooOld() {
+		return applyWithoutGuardCheck(ctx, client, f.doc, o)
+	}
+	return applied, err
 }
 
 // checkEmptied returns an error if --source would delete all objects of a kind, although the files do not say that

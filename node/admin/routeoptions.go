@@ -39,6 +39,9 @@ func scopeParams() []admincalls.Param {
 		),
 		admincalls.Text("delete", "Together with `partial`, deletes these objects of the controller, as in "+
 			"`route/cart,upstream/cart`. Objects that do not exist are ignored."),
+		admincalls.Boolean("check_guards", "Together with `source`, refuses a change that leaves a guard open. "+
+			"By default, a controller only gets warnings.").
+			AddedIn("0.11.0"),
 	}
 }
 
@@ -120,6 +123,8 @@ func applyOptions(r *request) (api.ApplyOptions, error) {
 		Source:     q.Text("source"),
 		Wait:       q.Text("wait"),
 		Timeout:    admincalls.WaitOptions(q).Timeout,
+
+		CheckGuards: q.Bool("check_guards"),
 	}
 	if q.Has("trial") {
 		o.Trial = &api.TrialOptions{
