@@ -31,20 +31,23 @@ type excess struct {
 	from, admitted, failed float64 // the current sample
 	inFlight               float64 // the sum of the requests in flight at each admission
 
+	meanInFlight float64 // in the sample that has led to the latest cut
+
 	streak int     // the samples in a row that had too many errors
 	cuts   int     // the cuts in a row
 	before float64 // the share of errors before these cuts
 	usual  float64 // the share of errors that cuts have not prevented
 }
 
-// judgeErrors ends the current sample if it is complete. It cuts the limit, or takes the last cuts back.
-func (l *Limit) judgeErrors(now float64) {
+// judgeErrors ends the current sample if it is complete. It asks for a cut, or takes the last cuts back.
+func (l *Limit) judgeErrors(now float64) event {
 	e := &l.excess
 	if l.isAlone(now) {
 		*e = excess{}
+		return cutsEnded
 	}
 	if now-e.from < sampleTime || e.admitted < sampleSize {
-		return
+		return nothing
 	}
 	last := *e
 	*e = excess{from: now, usual: last.usual}
@@ -55,15 +58,15 @@ func (l *Limit) judgeErrors(now float64) {
 	case last.cuts > 0 && share <= e.usual+(last.before-e.usual)/helpFactor: // the cuts have helped
 	case last.cuts == mostCuts:
 		e.usual = max(share, last.before)
-		l.state = open
+		return cutsFailed
 	case last.cuts == 0 && !hasTooMany:
 	case l.state == open && last.streak+1 < lastingSamples:
 		e.streak = last.streak + 1
 	default:
 		e.cuts = last.cuts + 1
 		e.before = max(share, last.before)
-		l.size = max(1, cutFactor*min(last.inFlight/last.admitted, l.allowed(now)))
-		l.state = growing
-		l.hurtAt = now
+		e.meanInFlight = last.inFlight / last.admitted
+		return errorsFound
 	}
+	return cutsEnded
 }

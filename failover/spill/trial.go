@@ -40,42 +40,57 @@ func (t *trial) isDraining() bool {
 	return t.late[0] > 0 && t.waited[1]/max(1, t.late[1]) < drainFactor*t.waited[0]/t.late[0]
 }
 
-// concludeTrial starts the trial again, goes on with it, or accepts the region's behaviour.
-func (l *Limit) concludeTrial(now float64) {
+// concludeTrial starts a trial that is over again, goes on with it, or accepts the region's behaviour.
+func (l *Limit) concludeTrial(now float64) event {
+	if !l.seesHarm || now-l.trial.from < trialTime {
+		return nothing
+	}
 	if l.trial.isDraining() {
 		l.trial = trial{from: now}
-		return
+		return nothing
 	}
 	if !l.clientsWait() {
-		return
+		return nothing
 	}
 	for _, h := range l.histories {
 		h.adoptRecent(now)
 	}
 	l.watch.forgive()
-	l.isProvisional = true
 	l.seesHarm = false
-	l.size = max(l.size, l.watch.inFlight)
-	if !l.hearsHarm {
-		l.state = growing
-		l.hurtAt = now - regrowTime/2 // the last cut says nothing about the capacity, so there is no need to stay near it
+	return trialAccepted
+}
+
+// reviewTrial takes the conclusion of a trial back if clients give up before the limit has opened.
+func (l *Limit) reviewTrial(now float64) event {
+	isSettled := l.state == open || l.state == growing
+	if isSettled || !l.canRevokeTrial() || l.clientsWait() {
+		return nothing
+	}
+	for _, h := range l.histories {
+		if h.former != nil {
+			h.usual = *h.former
+			h.former = nil
+			h.derive(now)
+		}
+	}
+	return trialRevoked
+}
+
+// confirmTrial makes the conclusion of the last trial final.
+func (l *Limit) confirmTrial() {
+	for _, h := range l.histories {
+		h.former = nil
 	}
 }
 
-// reviewTrial confirms the conclusion of a trial once the limit has opened, and takes it back if clients give up before.
-func (l *Limit) reviewTrial(now float64) {
-	isConfirmed := l.state == open
-	if !isConfirmed && l.clientsWait() {
-		return
-	}
-	l.isProvisional = false
+// canRevokeTrial reports whether a trial has changed what is usual, and the limit has not opened since.
+func (l *Limit) canRevokeTrial() bool {
 	for _, h := range l.histories {
-		if h.former != nil && !isConfirmed {
-			h.usual = *h.former
-			h.derive(now)
+		if h.former != nil {
+			return true
 		}
-		h.former = nil
 	}
+	return false
 }
 
 // clientsWait reports whether about as many clients as usual have lately waited for their responses. A busy service
