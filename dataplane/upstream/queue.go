@@ -10,6 +10,15 @@ import (
 type Rank struct {
 	Priority failover.Priority
 	Tenant   string // empty if unknown
+	IsGuest  bool   // the request was moved from another region, and gives way to all others
+}
+
+// class returns the index of the rank in queue.classes.
+func (p Rank) class() int {
+	if p.IsGuest {
+		return int(failover.Priorities) + int(p.Priority)
+	}
+	return int(p.Priority)
 }
 
 // Ranked is a request that may have to wait. Rank is called only if it does.
@@ -30,17 +39,29 @@ type flow struct {
 	waiters []*waiter
 }
 
-// queue is a fair queue for an endpoint's slots. Higher priorities always come first.
-// Within a priority, tenants take turns, so that a tenant with many requests delays
-// only itself.
+// next removes and returns the oldest request. Guests wait only briefly, so their newest request goes first.
+func (f *flow) next() *waiter {
+	if last := len(f.waiters) - 1; f.waiters[last].rank.IsGuest {
+		w := f.waiters[last]
+		f.waiters = slices.Delete(f.waiters, last, last+1)
+		return w
+	}
+	w := f.waiters[0]
+	f.waiters[0] = nil // the array outlives the request
+	f.waiters = f.waiters[1:]
+	return w
+}
+
+// queue is a fair queue for an endpoint's slots. Guests come after all other requests, and otherwise higher priorities
+// come first. Within such a class, tenants take turns, so that a tenant with many requests delays only itself.
 type queue struct {
-	classes [failover.Low + 1][]*flow // by priority; the flow whose turn it is comes first
+	classes [2 * failover.Priorities][]*flow // the flow whose turn it is comes first
 	length  int
 }
 
 func (q *queue) push(w *waiter) {
 	q.length++
-	class := &q.classes[w.rank.Priority]
+	class := &q.classes[w.rank.class()]
 	for _, f := range *class {
 		if f.tenant == w.rank.Tenant {
 			f.waiters = append(f.waiters, w)
@@ -58,12 +79,9 @@ func (q *queue) pop() *waiter {
 			continue
 		}
 		f := class[0]
-		w := f.waiters[0]
+		w := f.next()
 		q.length--
-		// The arrays outlive the request.
-		f.waiters[0] = nil
-		class[0] = nil
-		f.waiters = f.waiters[1:]
+		class[0] = nil // the array outlives the flow
 		q.classes[i] = class[1:]
 		if len(f.waiters) > 0 {
 			q.classes[i] = append(q.classes[i], f)
@@ -75,7 +93,7 @@ func (q *queue) pop() *waiter {
 
 // remove removes w, and reports whether it was in the queue.
 func (q *queue) remove(w *waiter) bool {
-	class := &q.classes[w.rank.Priority]
+	class := &q.classes[w.rank.class()]
 	for i, f := range *class {
 		at := slices.Index(f.waiters, w)
 		if at < 0 {
@@ -93,11 +111,11 @@ func (q *queue) remove(w *waiter) bool {
 
 // displace is called when the queue is full. It removes and returns the request that
 // has to give way to a new one of rank p, or nil if there is none. That is the newest
-// request of the tenant with the most requests, at the lowest priority. It must have a
-// lower priority than p, or its tenant must have at least two requests more than p's
+// request of the tenant with the most requests, in the lowest class. It must have a
+// lower class than p, or its tenant must have at least two requests more than p's
 // tenant.
 func (q *queue) displace(p Rank) *waiter {
-	for i := len(q.classes) - 1; i >= int(p.Priority); i-- {
+	for i := len(q.classes) - 1; i >= p.class(); i-- {
 		var longest *flow
 		own := 0
 		for _, f := range q.classes[i] {
@@ -111,7 +129,7 @@ func (q *queue) displace(p Rank) *waiter {
 		if longest == nil {
 			continue
 		}
-		if i == int(p.Priority) && len(longest.waiters) <= own+1 {
+		if i == p.class() && len(longest.waiters) <= own+1 {
 			return nil
 		}
 		w := longest.waiters[len(longest.waiters)-1]

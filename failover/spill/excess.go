@@ -54,7 +54,7 @@ func (l *Limit) judgeErrors(now float64) event {
 	share := last.failed / last.admitted
 	hasTooMany := share > extraErrors+harmFactor*e.usual+math.Sqrt(e.usual/last.admitted)
 	switch {
-	case l.IsRemote, l.state == hurt, l.watch.own.rate > fewOwn*l.watch.moved.rate:
+	case l.IsRemote, l.state == hurt, l.state == stalled, l.watch.own.rate > fewOwn*l.watch.moved.rate:
 	case last.cuts > 0 && share <= e.usual+(last.before-e.usual)/helpFactor: // the cuts have helped
 	case last.cuts == mostCuts:
 		e.usual = max(share, last.before)

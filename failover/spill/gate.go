@@ -123,6 +123,21 @@ func (s Slot) IsMoved() bool { return s.claim.Rank != Own }
 // Claim returns the claim that a gateway needs for its decision.
 func (s Slot) Claim() Claim { return s.claim }
 
+// Enqueue says that the request has begun to wait in the queue of max_connections. See Limit.Enqueue. Returning
+// requests do not give way in that queue, so the limit has to see their wait.
+func (s Slot) Enqueue() {
+	if s.hasTicket && !s.claim.IsReturning {
+		s.region.limit.Enqueue(s.ticket)
+	}
+}
+
+// Dequeue says that the request has left that queue for an endpoint.
+func (s Slot) Dequeue(now time.Time) {
+	if s.hasTicket {
+		s.region.limit.Dequeue(now, s.ticket)
+	}
+}
+
 // Cancel frees the slot of a request that was not sent.
 func (s Slot) Cancel(now time.Time) { s.Release(now, 0, Unknown) }
 

@@ -80,24 +80,31 @@ func TestASlowlyDrainingQueueDoesNotBecomeUsual(t *testing.T) {
 // Try a change of the limit on scenarios that it has not seen, with -v -first N -draws 200.
 func TestRandomScenarios(t *testing.T) {
 	t.Parallel()
-	var refusing, starving, wasteful, ejected float64
+	var refusing, paused, starving, wasteful, ejected, used, roomy, grouped float64
 	for number := *firstDraw; number < *firstDraw+*draws; number++ {
 		s := drawScenario(number)
 		s.clients = []uint64{200, 12, 3}[number%3]
 		f := play(s, number)
 		if s.capacity == 0 {
 			refusing += count(f.refused > 0.01)
+			paused += count(play(withPause(s, number), number).refused > 0.01)
 			continue
 		}
 		starving += count(f.own < 0.85)
 		wasteful += count(f.used < 0.33)
 		ejected += count(f.isEjected)
+		used += f.used
+		roomy += play(withRoom(s, number), number).refused
+		grouped += play(inGroups(s), number).refused
 	}
 	each := float64(*draws / 2)
-	t.Logf("of %v with ample capacity, %v refuse more than 1 %%", each, refusing)
+	t.Logf("of %v with ample capacity, %v refuse more than 1 %%, and %v do so after a pause", each, refusing, paused)
 	t.Logf("of %v with scarce capacity, %v serve less than 85 %% of their own clients, %v use less than a third of "+
 		"their spare capacity, and %v fail three health checks in a row", each, starving, wasteful, ejected)
-	if refusing > max(1, 0.03*each) || starving > max(2, 0.12*each) {
+	t.Logf("on average, they use %.0f %% of their spare capacity", 100*used/each)
+	t.Logf("they refuse %.1f %% at 60 to 80 %% of their capacity, and %.1f %% at half of it in groups of ten",
+		100*roomy/each, 100*grouped/each)
+	if refusing > max(1, 0.03*each) || paused > max(1, 0.05*each) || starving > max(2, 0.12*each) {
 		t.Error("too many scenarios break a promise")
 	}
 }

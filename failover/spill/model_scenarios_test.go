@@ -174,3 +174,24 @@ func drawScenario(number uint64) scenario {
 		number, s.server, s.own, s.moved, s.capacity, mean, sigma, misses, s.senders, s.receivers)
 	return s
 }
+
+// withPause adds a pause of up to a second to the random scenario with the given number.
+func withPause(s scenario, number uint64) scenario {
+	random := rand.New(rand.NewPCG(number, 5))
+	s.pause = pause{from: 20, length: 0.3 + 0.7*random.Float64(), stopsService: number%6 != 0, stopsNodes: number%6 != 2}
+	return s
+}
+
+// withRoom lowers the requests of a scarce random scenario to between 60 and 80 % of its capacity.
+func withRoom(s scenario, number uint64) scenario {
+	random := rand.New(rand.NewPCG(number, 5))
+	s.own = s.capacity * (0.6 + 0.2*random.Float64()) / 2
+	s.moved = s.own
+	return s
+}
+
+// inGroups has the requests of a scarce random scenario arrive in groups of ten, at half of its capacity.
+func inGroups(s scenario) scenario {
+	s.own, s.moved, s.group = s.capacity/4, s.capacity/4, 10
+	return s
+}

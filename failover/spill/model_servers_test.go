@@ -27,7 +27,7 @@ func (m *model) serve(r *request) {
 		m.connect(r)
 		m.dispatchThreads()
 	case r.work == 0 && (!r.isCheck || m.server != plainQueue):
-		m.after(r.sleep, func() { r.finish(true) })
+		m.afterWork(r.sleep, func() { r.finish(true) })
 	case m.server == shedding && len(m.queue) >= m.workers:
 		m.after(0.001, func() { r.finish(false) })
 	default:
@@ -41,9 +41,9 @@ func (m *model) dispatch() {
 		r := m.queue[0]
 		m.queue = m.queue[1:]
 		m.busy++
-		m.after(r.work, func() {
+		m.afterWork(r.work, func() {
 			m.busy--
-			m.after(r.sleep, func() { r.finish(true) })
+			m.afterWork(r.sleep, func() { r.finish(true) })
 			m.dispatch()
 		})
 	}
@@ -115,7 +115,7 @@ func (m *model) freeThread() {
 
 func (m *model) runThread(r *request) {
 	const longestStreak = 10
-	m.after(r.work, func() {
+	m.afterWork(r.work, func() {
 		c := r.conn
 		r.finish(true)
 		isPreempted := c.streak >= longestStreak && !m.hasFreeWorker() && len(m.accepting) > 0

@@ -62,8 +62,9 @@ type Moves struct {
 
 // region is the state behind the gates of one region.
 type region struct {
-	limit Limit        // unused while the region's gateways decide
-	moved atomic.Int64 // the moved requests in flight
+	limit   Limit        // unused while the region's gateways decide
+	moved   atomic.Int64 // the moved requests in flight
+	waiting atomic.Int64 // the moved requests that wait for the limit
 
 	guestAt   moment // the latest moved request that was not returning home
 	refusedAt moment // the latest refusal of a request of this node's clients
@@ -101,6 +102,7 @@ func (m *Moves) Update(now time.Time, s Situation) (gates []Gate, rejected float
 	for i, r := range s.Regions {
 		gates[i] = m.newGate(now, r, s.Split.Dark)
 		gates[i].decides = i == 0 || !s.HasLimitingGateways
+		gates[i].region.limit.SetViaMesh(s.HasLimitingGateways)
 	}
 	return gates, m.measure(now, s.Requests, gates)
 }

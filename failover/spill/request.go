@@ -1,5 +1,7 @@
 package spill
 
+import "time"
+
 // Rank says which requests a Limit refuses first. Gateways exchange these numbers, so they cannot change.
 type Rank uint8
 
@@ -26,7 +28,21 @@ type Claim struct {
 
 	// IsReturning is set if the request is moved only because it returns to its home region.
 	IsReturning bool
+
+	waitMillis uint16 // a Duration would double the size of the claim that every request carries
 }
+
+// Wait returns how long the request may wait for room before it is refused.
+func (c Claim) Wait() time.Duration { return time.Duration(c.waitMillis) * time.Millisecond }
+
+// WithWait returns the claim with another wait, which it keeps between zero and LongestWait.
+func (c Claim) WithWait(wait time.Duration) Claim {
+	c.waitMillis = uint16(min(max(0, wait), LongestWait).Milliseconds())
+	return c
+}
+
+// IsGuest reports whether the request has another home region, and so gives way to this region's own clients.
+func (c Claim) IsGuest() bool { return c.Rank != Own && c.Rank != Probe && !c.IsReturning }
 
 // Signal says what the end of a request shows about the load of its region.
 type Signal uint8

@@ -19,8 +19,9 @@ const (
 type state uint8
 
 const (
-	open state = iota // all requests are admitted, and their results become usual
-	hurt              // moved requests are refused
+	open    state = iota // all requests are admitted, and their results become usual
+	hurt                 // moved requests are refused
+	stalled              // like hurt, but the harm began with a silence, so it is not published and cuts nothing
 
 	// In the remaining states, moved requests are admitted while the requests in flight are below a growing size.
 	growing
@@ -37,6 +38,8 @@ const (
 	nothing       event = iota
 	harmFound           // this node or another node finds the region hurt
 	harmEnded           // no node finds the region hurt any more
+	stallFound          // this node finds harm that a silence explains
+	stallEnded          // the backlog of the silence is gone
 	calmed              // there was neither harm nor a refusal for calmTime
 	trialAccepted       // refusals have not helped, so the region's new behaviour has become usual
 	trialRevoked        // clients have begun to give up after that
@@ -61,11 +64,20 @@ func (l *Limit) advance(now float64, e event) {
 		if now-l.hurtFrom > 2*period {
 			l.forgetMoved(now)
 		}
+	case stallFound:
+		l.wasOpen = l.isUnbounded()
+		l.state = stalled
+	case stallEnded:
+		l.watch.pulse.endStall(now)
+		l.state = l.sizedState()
+		if l.wasOpen {
+			l.state = open
+		}
 	case calmed, cutsFailed:
 		l.state = open
 		l.confirmTrial()
 	case trialAccepted:
-		l.size = max(l.size, l.watch.inFlight)
+		l.size = max(1, l.size, l.watch.inFlight)
 		if !l.hearsHarm {
 			l.state = l.sizedState()
 			l.hurtAt = now - regrowTime/2 // the last cut says nothing about the capacity, so there is no need to stay near it
@@ -81,8 +93,8 @@ func (l *Limit) advance(now float64, e event) {
 	}
 }
 
-// sizedState returns the state of a limit that is neither open nor hurt. Harm only interrupts a series of cuts or the
-// review of a trial.
+// sizedState returns the state of a limit that has a size. Harm only interrupts a series of cuts or the review of a
+// trial.
 func (l *Limit) sizedState() state {
 	switch {
 	case l.excess.cuts > 0:
@@ -100,9 +112,12 @@ func (l *Limit) cutSize(now, inFlight float64) float64 {
 
 // allowed returns how many requests may be in flight. It stays near the last cut at first, and then grows ever faster.
 func (l *Limit) allowed(now float64) float64 {
-	if l.state == open {
+	if l.isUnbounded() {
 		return math.Inf(1)
 	}
 	age := (now - l.hurtAt) / regrowTime
 	return l.size * (1 + age*age*age)
 }
+
+// isUnbounded reports whether the limit is open, or would be without the current stall.
+func (l *Limit) isUnbounded() bool { return l.state == open || (l.state == stalled && l.wasOpen) }

@@ -111,12 +111,14 @@ func appendClaim(b []byte, c spill.Claim) []byte {
 	if c.IsReturning {
 		key = ";returning="
 	}
-	return strconv.AppendInt(append(b, key...), int64(c.Rank), 10)
+	b = strconv.AppendInt(append(b, key...), int64(c.Rank), 10)
+	return strconv.AppendInt(append(b, ";wait="...), c.Wait().Milliseconds(), 10)
 }
 
-// Parse parses the value of the header. hop, node, region and upstream are required.
+// Parse parses the value of the header. hop, node, region and upstream are required. A moved request may wait
+// for as long as any request, unless the header names a shorter wait.
 func Parse(value []byte) (Header, error) {
-	l := Header{Priority: failover.Normal}
+	l := Header{Priority: failover.Normal, Claim: spill.Claim{}.WithWait(spill.LongestWait)}
 	for part := range bytes.SplitSeq(value, []byte{';'}) {
 		key, text := message.CutByte(part, '=')
 		if err := l.set(string(key), text); err != nil {
@@ -126,6 +128,9 @@ func Parse(value []byte) (Header, error) {
 	lacksName := len(l.Node) == 0 || len(l.Region) == 0 || len(l.Upstream) == 0
 	if l.Hop < 1 || lacksName {
 		return Header{}, errHeader
+	}
+	if l.Claim.Rank == spill.Own {
+		l.Claim = spill.Claim{}
 	}
 	return l, nil
 }
@@ -161,7 +166,9 @@ func (l *Header) set(key string, text []byte) (err error) {
 		l.Attempt = int(number(1 << 10))
 	case "moved", "returning":
 		l.Claim.Rank = spill.Rank(number(int64(spill.Probe)))
-		l.Claim.IsReturning = key == "returning" && l.Claim.Rank != spill.Own
+		l.Claim.IsReturning = key == "returning"
+	case "wait":
+		l.Claim = l.Claim.WithWait(time.Duration(number(MaxDeadline.Milliseconds())) * time.Millisecond)
 	case "deadline":
 		l.Deadline = time.Duration(number(MaxDeadline.Milliseconds())) * time.Millisecond
 	case "priority":

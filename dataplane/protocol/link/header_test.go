@@ -17,7 +17,7 @@ func FuzzParseLink(f *testing.F) {
 	f.Add(whole.Append(nil))
 	f.Add([]byte("hop=1;node=a;region=b;upstream=c;colour=blue"))
 	f.Add([]byte("hop=1;node=a;region=b;upstream=c;moved=2"))
-	f.Add([]byte("hop=1;node=a;region=b;upstream=c;returning=5"))
+	f.Add([]byte("hop=1;node=a;region=b;upstream=c;returning=5;wait=300"))
 	f.Add([]byte("hop=99999999999999999999;;=;node"))
 	f.Fuzz(func(t *testing.T, value []byte) {
 		l, err := link.Parse(value)

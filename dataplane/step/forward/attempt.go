@@ -17,6 +17,9 @@ import (
 // record has a response, x holds a slot and a connection until ReleaseUpstream or discardResponse.
 func (fw *Forwarder) attempt(x *exchange.Exchange, a *admission, begun time.Time) record {
 	e := a.endpoint
+	if a.slot.IsMoved() {
+		begun = time.Now() // the request may have waited for room
+	}
 	var heldFrom time.Time
 	if a.slot.IsHeld() {
 		heldFrom = begun
@@ -38,7 +41,7 @@ func (fw *Forwarder) attempt(x *exchange.Exchange, a *admission, begun time.Time
 	var free bool
 	if x.Attempt.Lease, free = e.Pool.LeaseNow(begun); !free {
 		began := time.Now()
-		at, err := fw.awaitSlot(x, e, began)
+		at, err := fw.awaitSlot(x, a, began)
 		if err != nil {
 			markIfAbandoned(x)
 			r := fw.queueFailure(x, e, began, err)

@@ -17,6 +17,9 @@ import (
 // hold all of them.
 const grpcQueueTimeout = 5 * time.Second
 
+// errNoRoom says that a request has left a queue to look for another region.
+var errNoRoom = errors.New("the region has no room for the request")
+
 // queueDeadline returns until when a request that began to wait at began may wait for a slot. Zero means no limit.
 func (fw *Forwarder) queueDeadline(x *exchange.Exchange, began time.Time) time.Time {
 	fw.excusePauses(x)
@@ -26,12 +29,18 @@ func (fw *Forwarder) queueDeadline(x *exchange.Exchange, began time.Time) time.T
 	return began.Add(grpcQueueTimeout + fw.Pauses.Excused(began))
 }
 
-// awaitSlot waits for a free slot in the queue of e, starting at began. It returns the endpoint whose slot the request has got.
+// awaitSlot waits for a free slot in the queue of the admitted endpoint, starting at began. It returns the endpoint
+// whose slot the request has got.
 func (fw *Forwarder) awaitSlot(
 	x *exchange.Exchange,
-	e *endpoint.Endpoint,
+	a *admission,
 	began time.Time,
 ) (*endpoint.Endpoint, error) {
+	e := a.endpoint
+	if hasStatedCapacity(x, e) {
+		a.slot.Enqueue()
+	}
+	leaveAt := leaveQueueAt(x, e, began)
 	var pickedAt time.Time
 	if !e.State.Usable() {
 		pickedAt = time.Now() // the request may be the probe of an open breaker
@@ -40,7 +49,11 @@ func (fw *Forwarder) awaitSlot(
 	var err error
 	for {
 		by := fw.queueDeadline(x, began)
-		if at, err = fw.awaitLease(x, e, by); err == nil {
+		if at, err = fw.awaitLease(x, e, exchange.Earlier(by, leaveAt)); err == nil {
+			break
+		}
+		if leavesForRoom(err, leaveAt) {
+			err = errNoRoom
 			break
 		}
 		if now := time.Now(); !by.IsZero() && !now.Before(by) && fw.queueDeadline(x, began).After(now) {
@@ -56,8 +69,18 @@ func (fw *Forwarder) awaitSlot(
 	if err != nil {
 		return nil, err
 	}
+	a.slot.Dequeue(time.Now())
 	fw.excuseWait(x, began)
 	return at, nil
+}
+
+// leavesForRoom reports whether a request whose wait has ended with err looks for another region. leaveAt is the result
+// of leaveQueueAt.
+func leavesForRoom(err error, leaveAt time.Time) bool {
+	if leaveAt.IsZero() || errors.Is(err, upstream.ErrCanceled) {
+		return false
+	}
+	return errors.Is(err, upstream.ErrPendingFull) || !time.Now().Before(leaveAt)
 }
 
 // awaitLease waits in the queue of e until by, and sets x.Attempt.Lease. A request that is not bound to e moves to
@@ -69,20 +92,23 @@ func (fw *Forwarder) awaitLease(
 ) (at *endpoint.Endpoint, err error) {
 	at = e
 	u := x.Target.Upstream
+	rank := x.Rank()
+	rank.IsGuest = givesWay(x) && hasStatedCapacity(x, e)
 	if !e.Local ||
 		u.Spec.MaxConnections == 0 ||
 		e == x.StickyEndpoint ||
 		e == x.Private.EndpointOf(u) {
-		x.Attempt.Lease, err = e.Pool.AwaitLease(maxPending(x), x, by, x.Disconnect.Done)
+		x.Attempt.Lease, err = e.Pool.AwaitLease(maxPending(x), rank, by, x.Disconnect.Done)
 		return at, err
 	}
-	x.Attempt.Lease, err = e.Pool.AwaitLeaseOr(maxPending(x), x, by, x.Disconnect.Done, func() (upstream.Lease, bool) {
+	elsewhere := func() (upstream.Lease, bool) {
 		other, lease := fw.leaseElsewhere(x, e)
 		if other != nil {
 			at = other
 		}
 		return lease, other != nil
-	})
+	}
+	x.Attempt.Lease, err = e.Pool.AwaitLeaseOr(maxPending(x), rank, by, x.Disconnect.Done, elsewhere)
 	return at, err
 }
 
@@ -132,6 +158,11 @@ func (fw *Forwarder) queueFailure(x *exchange.Exchange, e *endpoint.Endpoint, be
 		logged = failover.Canceled.String()
 		r.Error = exchange.ClientClosed()
 		r.unbegun = verdict.Withdrawn
+	case errors.Is(err, errNoRoom):
+		fw.excuseWait(x, began)
+		r.ending = leftQueue
+		r.unbegun = verdict.Withdrawn
+		r.fullEndpoint = e
 	case errors.Is(err, upstream.ErrDismissed):
 		fw.excuseWait(x, began)
 		logged = failover.Stalled.String()

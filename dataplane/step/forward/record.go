@@ -36,6 +36,7 @@ type record struct {
 	// tried. It is empty otherwise.
 	unreachableRegion string
 	otherAddress      *endpoint.Endpoint // set for the ending otherAddressReached
+	fullEndpoint      *endpoint.Endpoint // set for the ending leftQueue
 }
 
 // An ending is a way in which an attempt can end.
@@ -53,6 +54,7 @@ const (
 	// The endings before anything is sent.
 	notSent   // this node has given up, and the record has the reason
 	dismissed // the endpoint became unhealthy while the request waited for a slot
+	leftQueue // the request has left the queue of max_connections to look for another region
 	otherAddressReached
 	noLocalPort
 	noDescriptor
@@ -100,6 +102,7 @@ var meanings = [...]meaning{
 	remoteFull:        {},
 	remoteTimedOut:    {retryReason: routetable.RetryStalled, sent: true, outcome: failover.TimedOut},
 	notSent:           {outcome: failover.Canceled},
+	leftQueue:         {outcome: failover.Canceled},
 	dismissed:         {outcome: failover.Canceled},
 	otherAddressReached: {
 		code:        problem.ConnectFailure,

@@ -19,6 +19,9 @@ func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *record) (next admissio
 	case remoteFull:
 		next = fw.admitAfterRefusal(x, f.endedAt)
 		return next, next.endpoint == nil
+	case leftQueue:
+		next = fw.admitAfterQueue(x, f.fullEndpoint, f.endedAt)
+		return next, next.endpoint == nil
 	}
 	e := fw.nextEndpoint(x, f)
 	if e != nil && f.wasStuck() {

@@ -29,12 +29,19 @@ func (fw *Forwarder) admit(x *exchange.Exchange, e *endpoint.Endpoint, now time.
 		return admission{endpoint: e}
 	}
 	claim := claimOf(x, plan, region, e)
+	if claim.Rank != spill.Own && x.Forwarded == nil {
+		x.Attempt.MovedAt = now
+		claim = fw.withWait(x, plan, region, claim)
+	}
 	if x.Body != nil && e.Gateway != "" && spill.Own < claim.Rank && claim.Rank < spill.Session {
 		if a := fw.avoidRefusal(x, plan, region, now); a.endpoint != nil {
 			return a
 		}
 	}
 	if slot, ok := region.Gate.Admit(now, sourceOf(x), claim); ok {
+		return admission{endpoint: e, slot: slot}
+	}
+	if slot, ok := fw.awaitRoom(x, region, claim); ok {
 		return admission{endpoint: e, slot: slot}
 	}
 	if x.Forwarded != nil {
@@ -65,7 +72,7 @@ func (fw *Forwarder) avoidRefusal(
 	if best == chosen {
 		return admission{}
 	}
-	a := fw.admitIn(x, best, now)
+	a := fw.admitIn(x, plan, best, now)
 	if a.endpoint != nil {
 		chosen.Gate.CountDiverted(&best.Gate)
 	}
@@ -122,6 +129,9 @@ func sourceOf(x *exchange.Exchange) spill.Source {
 func (fw *Forwarder) divert(
 	x *exchange.Exchange, plan *live.RegionPlan, full *live.PlannedRegion, now time.Time,
 ) admission {
+	if x.Attempt.OverflowsFrom != nil {
+		return fw.overflow(x, plan, full, now)
+	}
 	for _, fault := range [...]failover.Fault{failover.NoFault, failover.FaultErrors} {
 		for i := range plan.Regions {
 			r := &plan.Regions[i]
@@ -130,7 +140,7 @@ func (fw *Forwarder) divert(
 			if !isCandidate || r.Judgement.Fault != fault {
 				continue
 			}
-			if a := fw.admitIn(x, r, now); a.endpoint != nil {
+			if a := fw.admitIn(x, plan, r, now); a.endpoint != nil {
 				full.Gate.CountDiverted(&r.Gate)
 				x.Attempt.TestsRegion = fault != failover.NoFault // so that an error starts no session there
 				return a
@@ -142,8 +152,14 @@ func (fw *Forwarder) divert(
 }
 
 // admitIn admits a request at an endpoint of a region, if the region has a free slot and an endpoint that was not tried.
-func (fw *Forwarder) admitIn(x *exchange.Exchange, r *live.PlannedRegion, now time.Time) admission {
-	slot, ok := r.Gate.Admit(now, sourceOf(x), r.Gate.Claim(priorityRanks[x.Priority]))
+func (fw *Forwarder) admitIn(
+	x *exchange.Exchange, plan *live.RegionPlan, r *live.PlannedRegion, now time.Time,
+) admission {
+	claim := fw.withWait(x, plan, r, r.Gate.Claim(priorityRanks[x.Priority]))
+	slot, ok := r.Gate.Admit(now, sourceOf(x), claim)
+	if !ok {
+		slot, ok = fw.awaitRoom(x, r, claim)
+	}
 	if !ok {
 		fw.noteRefusal(x, r, now)
 		return admission{}
