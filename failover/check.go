@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -28,11 +29,12 @@ func (v CheckVerdict) String() string {
 	}
 }
 
-// CheckConfig is the timing of an endpoint's health checks. All fields are required.
+// CheckConfig is the timing of an endpoint's health checks.
 type CheckConfig struct {
-	Interval time.Duration
-	Rise     int // consecutive successes that make an endpoint healthy
-	Fall     int // consecutive failures that make it unhealthy
+	Interval     time.Duration
+	FastInterval time.Duration // while results contradict the verdict; zero means a quarter of Interval
+	Rise         int           // consecutive successes that make an endpoint healthy
+	Fall         int           // consecutive failures that make it unhealthy
 }
 
 // Check is the progress of one node's health checks of an endpoint, as a plain value:
@@ -52,7 +54,7 @@ const checkJitter = 0.1
 func (c Check) Due(now time.Time) bool { return !now.Before(c.Next) }
 
 // Observe adds the result of a check; failure is empty for a success. While results
-// contradict the verdict, checks come four times as often, so that it changes soon.
+// contradict the verdict, checks come at the fast interval, so that it changes soon.
 // jitter, uniform in [0,1), shortens the wait by up to a tenth, so that nodes do not
 // check at the same moment.
 func (c Check) Observe(now time.Time, failure string, cfg CheckConfig, jitter float64) Check {
@@ -76,7 +78,7 @@ func (c Check) Observe(now time.Time, failure string, cfg CheckConfig, jitter fl
 	}
 	wait := cfg.Interval
 	if c.Run != 0 {
-		wait /= 4
+		wait = cmp.Or(cfg.FastInterval, wait/4)
 	}
 	c.Next = now.Add(wait - time.Duration(checkJitter*jitter*float64(wait)))
 	return c

@@ -34,7 +34,7 @@ func subjects() map[string][]subject {
 			{"Tokens and other costs", "cost weights reserve_max_tokens reserve_output_tokens include_usage"},
 			{"Calls from Envoy", "descriptor"},
 		},
-		"HealthCheck": {{keys: "path host headers statuses grpc send expect port tls interval timeout unhealthy_after healthy_after strict"}},
+		"HealthCheck": {{keys: "path host headers statuses grpc send expect port tls interval fast_interval timeout unhealthy_after healthy_after strict"}},
 		"JWT":         {{keys: "jwks secret algorithms issuer audience ca discovery_url additional_types require allow_unverified_email tenant_claim resource_metadata"}},
 		"ListenerTLS": {{keys: "certificates host_certificates auto client_ca host_client_cas client_cert_required any_client_cert client_crl host_client_crls separate_hosts alpn"}},
 		"Redirect":    {{keys: "scheme host port path path_prefix path_template path_format query status allow_loop"}},

@@ -346,12 +346,12 @@ type HealthCheck struct {
 	// Default: `[200-399]`.
 	Statuses *[]string `json:"statuses,omitempty"`
 
-	// The time between two checks.
+	// The time from the end of a check to the start of the next check.
 	// Allowed: at least `100ms`.
 	// Default: `2s`.
 	Interval Duration `json:"interval,omitempty"`
 
-	// How long a check may take. It cannot be longer than `interval`.
+	// How long a check may take. It can be longer than `interval`.
 	// Default: `1s`.
 	Timeout Duration `json:"timeout,omitempty"`
 
@@ -387,6 +387,11 @@ type HealthCheck struct {
 	// without `path`. The comparison is case-sensitive.
 	// Allowed: up to 8 KiB.
 	Expect string `json:"expect,omitempty"`
+
+	// Replaces `interval` while a healthy endpoint fails its checks, or an unhealthy endpoint passes them.
+	// Allowed: `100ms` to `interval`.
+	// Default: a quarter of `interval`.
+	FastInterval Duration `json:"fast_interval,omitempty"`
 }
 
 // GRPCCheck checks an endpoint by calling `grpc.health.v1.Health/Check`.

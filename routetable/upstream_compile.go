@@ -33,7 +33,7 @@ type CompiledUpstream struct {
 	// requests move no traffic.
 	ErrorPercent int
 
-	Check *HealthCheck // all fields are set; nil = no active checks
+	Check *HealthCheck // has its defaults, except FastInterval; nil without active checks
 	TLS   UpstreamTLS
 
 	Breaker             bool // the circuit breaker is on

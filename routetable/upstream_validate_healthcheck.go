@@ -59,9 +59,9 @@ func (v *validator) healthCheck(u *Upstream) {
 		v.statuses("health_check.statuses", *h.Statuses)
 	}
 	v.checkTexts(u)
-	all := compileHealthCheck(h)
-	if all.Timeout > all.Interval {
-		v.errorf("health_check.timeout", "%s is longer than the interval, %s", all.Timeout, all.Interval)
+	interval := compileHealthCheck(h).Interval
+	if h.FastInterval != 0 && (h.FastInterval < Duration(100*time.Millisecond) || h.FastInterval > interval) {
+		v.errorf("health_check.fast_interval", "expected 100ms to the interval, %s, got %s", interval, h.FastInterval)
 	}
 	if h.Interval != 0 && h.Interval < Duration(100*time.Millisecond) {
 		v.errorf("health_check.interval", "expected at least 100ms, got %s", h.Interval)
@@ -124,7 +124,9 @@ func (v *validator) checkTexts(u *Upstream) {
 
 // connectionCheck rejects the keys of an HTTP request in a check that only opens a connection. checkTexts handles send.
 func (v *validator) connectionCheck(u *Upstream) {
-	allowed := []string{"interval", "timeout", "unhealthy_after", "healthy_after", "port", "strict", "tls", "send"}
+	allowed := []string{
+		"interval", "fast_interval", "timeout", "unhealthy_after", "healthy_after", "port", "strict", "tls", "send",
+	}
 	if u.Protocol == protocolTCP {
 		allowed = append(allowed, "expect")
 	}

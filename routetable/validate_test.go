@@ -58,7 +58,7 @@ func TestValidateFindsEachMistake(t *testing.T) {
 		{upstream("failover: {regions: [a, a]}"), "failover.regions[1] (upstream/u): duplicate region a"},
 		{upstream("health_check: {path: healthz}"), "health_check.path (upstream/u): expected a path that begins with /, without // or dot segments and with or without a query, got \"healthz\""},
 		{upstream("health_check: {path: '/healthz?a b'}"), "with or without a query, got \"/healthz?a b\""},
-		{upstream("health_check: {path: /h, timeout: 3s}"), "3s is longer than the interval, 2s"},
+		{upstream("health_check: {path: /h, fast_interval: 3s}"), "expected 100ms to the interval, 2s, got 3s"},
 		{upstream("health_check: {path: healthz}"), "expected a path that begins with /"},
 		{upstream("protocol: h2c, health_check: {path: /h, grpc: {}}"), "expected path or grpc, got both"},
 		{upstream("health_check: {grpc: {service: a.B}}"), "needs an upstream with protocol h2c or h2"},

@@ -114,7 +114,7 @@ func (g generator) upstream(name string) object {
 	u := object{"name": name, "endpoints": list{first, backup}[:pick(g, 1, 1, 2)]}
 	if g.maybe(0.4) {
 		check := object{"path": "/", "host": "check.test", "headers": object{"x-check": "1"}, "statuses": list{"2xx"}, "interval": "30s", "timeout": "10s"}
-		u["health_check"] = g.sometimes(check, 0.5, object{"port": port, "unhealthy_after": 3, "healthy_after": 1})
+		u["health_check"] = g.sometimes(check, 0.5, object{"port": port, "unhealthy_after": 3, "healthy_after": 1, "fast_interval": "10s"})
 		g.sometimes(first, 0.3, object{"check_port": port})
 	} else if g.maybe(0.2) {
 		u["protocol"] = "h2c"

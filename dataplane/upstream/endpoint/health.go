@@ -180,7 +180,7 @@ func (e *Endpoint) claimCheck(now time.Time, spec *routetable.HealthCheck) bool 
 	case h.check.Verdict == failover.CheckDown:
 		return false
 	case h.check.Run < 0: // the last check has failed, and waiting requests depend on the verdict
-		return e.State.PilesUp(now)
+		return spec.FastInterval == 0 && e.State.PilesUp(now)
 	case now.Sub(h.earlyAt) >= interval && e.State.PilesUp(now): // a slow service gets at most twice the checks
 		h.earlyAt = now
 		return true
@@ -308,9 +308,10 @@ func (e *Endpoint) isOnlyBusy(spec *routetable.HealthCheck, took time.Duration, 
 func (e *Endpoint) recordCheck(now, begun time.Time, spec *routetable.HealthCheck, failure string) {
 	h := e.health
 	config := failover.CheckConfig{
-		Interval: time.Duration(spec.Interval),
-		Rise:     spec.HealthyAfter,
-		Fall:     spec.UnhealthyAfter,
+		Interval:     time.Duration(spec.Interval),
+		FastInterval: time.Duration(spec.FastInterval),
+		Rise:         spec.HealthyAfter,
+		Fall:         spec.UnhealthyAfter,
 	}
 	// One passed check is enough for a new endpoint, unless it has already been found unhealthy.
 	hasFailed := h.check.Verdict == failover.CheckDown || e.State.FailsChecks()

@@ -109,7 +109,8 @@ func (i *importer) healthCheck(object string, from *upstream) *routetable.Health
 	return &routetable.HealthCheck{
 		Path:           cmp.Or(a.HTTPPath, "/"),
 		Interval:       interval,
-		Timeout:        min(seconds(cmp.Or(a.Timeout, 1)), interval),
+		FastInterval:   interval, // Kong checks no faster after a failure
+		Timeout:        seconds(cmp.Or(a.Timeout, 1)),
 		UnhealthyAfter: min(cmp.Or(a.Unhealthy.HTTPFailures, a.Unhealthy.TCPFailures, a.Unhealthy.Timeouts), 100),
 		HealthyAfter:   min(a.Healthy.Successes, 100),
 	}
