@@ -1,6 +1,10 @@
 package spill
 
-import "math"
+import (
+	"math"
+
+	"github.com/meshgw/meshgw/internal/telemetry/histogram"
+)
 
 // All times in this file are in seconds.
 const (
@@ -35,6 +39,8 @@ const (
 	unseenResults = 3
 )
 
+var bounds = histogram.Exponential(firstBucket, bucketRatio, buckets)
+
 // A kind is a set of requests that have the same usual behaviour. Moved requests have their own, because they may
 // find cold caches or a distant database.
 type kind struct {
@@ -57,11 +63,7 @@ func (t *tally) add(waited float64, s Signal) {
 	case Unanswered:
 		t.unanswered++
 	case Served, Unknown:
-		i := 0
-		for bound := firstBucket; waited > bound && i < buckets-1; bound *= bucketRatio {
-			i++
-		}
-		t.served[i]++
+		t.served[bounds.Index(waited)]++
 	}
 }
 
@@ -145,17 +147,13 @@ func (h *history) derive(now float64) {
 	h.derivedAt = now
 	h.due = 0
 	harm := unseenResults*lateSpan + (u.failed+u.unanswered)*failureSpan
-	faster := 0.0
-	bound := firstBucket
-	for _, count := range u.served {
-		faster += count
-		if h.due == 0 && faster > 0 && 2*faster >= u.all-u.failed-u.unanswered {
-			h.due = bound + allowedQueue
+	if median := histogram.Percentile(u.served[:], 50); u.served[median] > 0 {
+		h.due = bounds[median] + allowedQueue
+	}
+	if !h.kind.isMoved { // a late response is still better for a moved request than a refusal
+		for i, count := range u.served {
+			harm += count * min(lateSpan, max(0, bounds[i]-h.due))
 		}
-		if h.due > 0 && !h.kind.isMoved { // a late response is still better for a moved request than a refusal
-			harm += count * min(lateSpan, max(0, bound-h.due))
-		}
-		bound *= bucketRatio
 	}
 	h.harm = harm / (u.all + unseenResults)
 }
