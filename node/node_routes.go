@@ -33,7 +33,8 @@ func (t tableNode) ExplainIntercept(table *routetable.Table, r *routetable.Reque
 	switch httpsRedirect(t.n).Decide(table, r) {
 	case httpsredirect.Serve:
 	case httpsredirect.Refuse:
-		all = append(all, "the request gets 503, because the route asks for a login and its host has no certificate yet")
+		all = append(all,
+			"the request gets 503, because the route asks for a login and its host has no certificate yet")
 	case httpsredirect.Redirect:
 		all = append(all,
 			"the request is redirected to HTTPS, because of --https-redirect or because the route asks for a login")

@@ -188,6 +188,7 @@ func (b *Books) Used(k quota.Key) (used int64, ok bool) {
 
 // LatestUse implements quota.Ledger. It includes the counts of this process that are not sealed yet.
 func (b *Books) LatestUse(k quota.Key) int64 {
-	sealed, _ := b.ledger.Sum(b.SlotOf(k)) // it is read first, so that a concurrent seal can't make a count appear twice
+	// The ledger is read first, so that a concurrent seal can't make a count appear twice.
+	sealed, _ := b.ledger.Sum(b.SlotOf(k))
 	return max(0, sealed+b.tally.amountOf(k))
 }
