@@ -82,3 +82,10 @@ func TestTheDurationsOfAHealthCheckAreSecondsWithoutAUnit(t *testing.T) {
 		t.Errorf("got the interval %v and the timeout %v, want 10s and 3s", check.Interval, check.Timeout)
 	}
 }
+
+func TestAShortIntervalKeepsTheTimeoutOfAHealthCheck(t *testing.T) {
+	p := planFor(t, "traefik.http.services.api.loadbalancer.healthcheck.", "path=/;interval=1s")
+	if got := time.Duration(p.Table.Upstreams[0].HealthCheck.Timeout); got != 5*time.Second {
+		t.Errorf("got the timeout %v, want Traefik's default of 5s", got)
+	}
+}

@@ -203,7 +203,7 @@ func (t *translator) parseService(d definition) (u routetable.Upstream, scheme s
 			Path:           path,
 			Host:           o.take("healthcheck.hostname"),
 			Interval:       routetable.Duration(interval),
-			Timeout:        routetable.Duration(min(timeout, interval)),
+			Timeout:        routetable.Duration(timeout),
 			UnhealthyAfter: 1,
 			HealthyAfter:   1,
 		}
