@@ -42,6 +42,7 @@ type regionGateways struct {
 	evaluation        endpoint.Evaluation
 	health, unchecked float64 // see failover.Region
 	failsChecks       bool    // the region's nodes report that no endpoint passes its health check
+	needsBackup       bool    // the upstream has a backup, and no other endpoint of the region is in service
 
 	// isEstablished is set once an endpoint has passed a health check, or no first verdict is expected any more.
 	isEstablished bool
@@ -147,10 +148,14 @@ func (g *regionGateways) updateHealth(now time.Time, u *Upstream, mesh *Mesh) {
 	g.failsChecks = allFailChecks(undrained)
 	g.health = 0
 	g.unchecked = 0
+	g.needsBackup = slices.ContainsFunc(u.Endpoints, func(e *endpoint.Endpoint) bool { return e.Configured.Backup > 0 })
 	for level := range weights { // the healthiest level counts, as it does for the region's own nodes
 		health, unchecked := failover.HealthOf(weights[level], decisions[level])
 		g.health = max(g.health, health)
 		g.unchecked = max(g.unchecked, unchecked)
+		if health > 0 && level < priorityLevel(&routetable.Address{Backup: 1}) {
+			g.needsBackup = false
+		}
 	}
 }
 

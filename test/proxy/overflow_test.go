@@ -31,7 +31,7 @@ func TestAFullHomeRegionOverflows(t *testing.T) {
 	}{
 		"through a gateway": {request: smallPost},
 		"directly":          {request: smallPost, isDirect: true},
-		"a streamed body":   {request: streamedPost()},
+		"a streamed body":   {request: streamedPost(), isDirect: true},
 		"a full queue":      {request: smallPost, maxPending: new(3)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -70,6 +70,10 @@ func TestARequestThatMustNotOverflowWaitsAtHome(t *testing.T) {
 		"a hash key": func(s *routetable.Spec) {
 			s.Upstreams[0].Balance = &routetable.Balance{Policy: "consistent_hash", Hash: &routetable.Hash{Header: "x-tenant"}}
 		},
+		"the client's address as the key": func(s *routetable.Spec) {
+			s.Upstreams[0].Balance = &routetable.Balance{Policy: "consistent_hash", Hash: &routetable.Hash{ClientIP: true}}
+		},
+		"only a backup elsewhere":  func(s *routetable.Spec) { s.Upstreams[0].Endpoints[1].Backup = true },
 		"the other region is down": func(s *routetable.Spec) { s.Upstreams[0].Endpoints[1].URL = "http://127.0.0.1:1" },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,6 +95,32 @@ func TestARequestThatMustNotOverflowWaitsAtHome(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOverflowThroughAGatewayReachesNoBackup(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		spec := n.withFullEU(n.startService("us").addr)
+		spec.Upstreams[0].Endpoints[1].Backup = true
+		eu, _ := n.throughGateways(spec)
+		if got := eu.flood(t, get).by; got["eu"] != 400 {
+			t.Errorf("got %v, want all from eu", got)
+		}
+	})
+}
+
+func TestOverflowLosesNoStreamedBodyToAFullRegion(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		eu, others := n.throughGateways(n.withFullEU(n.startSmallService("us").addr))
+		own := others[0].sendOwn(t, 14, 300*time.Millisecond)
+		if got := eu.flood(t, streamedPost()).by; got["eu"]+got["us"] != 400 {
+			t.Errorf("got %v, want all to be served", got)
+		}
+		own.Wait()
+	})
 }
 
 func TestOverflowTakesNothingFromTheOwnClientsAndLosesNoRequest(t *testing.T) {

@@ -43,8 +43,8 @@ func hasStatedCapacity(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 // mayOverflow reports whether a request that waits for e in its home region could go to another region.
 func mayOverflow(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 	u := x.Target.Upstream
-	isBound := isBoundTo(x, e) || (u.Balance == routetable.ConsistentHash && x.Attempt.Hash != 0)
-	if x.Forwarded != nil || x.Attempt.HasOverflowed || isBound {
+	hasKey := u.Balance == routetable.ConsistentHash && (u.Hash.ClientIP || x.Attempt.Hash != 0)
+	if x.Forwarded != nil || x.Attempt.HasOverflowed || hasKey || isBoundTo(x, e) {
 		return false
 	}
 	plan := u.RegionPlan.Load()
@@ -58,9 +58,9 @@ func mayOverflow(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 }
 
 // takesOverflow reports whether an overflowing request may try r. The request could still wait at home, so it risks
-// neither a failing region nor a final refusal by a region that is known to be full.
+// no failing region, no maintenance page, and no final refusal.
 func takesOverflow(x *exchange.Exchange, plan *live.RegionPlan, r *live.PlannedRegion) bool {
-	isRisky := r.Gate.IsFull && isRefusalFinal(x, plan, r)
+	isRisky := r.NeedsBackup || isRefusalFinal(x, plan, r)
 	return r.Gate.GetsMoved && isAlternative(x, r) && !isRisky
 }
 
