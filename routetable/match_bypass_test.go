@@ -132,6 +132,20 @@ func TestEachCureOfARefusalWorks(t *testing.T) {
 	}
 }
 
+func TestOneListOfHostsCuresTheRefusalsOfAllHosts(t *testing.T) {
+	t.Parallel()
+	const hosts = `hosts: ["*", a.test, b.test]`
+	const routes = "- {name: a, upstream: app, hosts: a.test}\n- {name: b, upstream: other, hosts: b.test}\n" +
+		"- {name: p, respond: {status: 404}, match: {path_regex: '.*[.]env'}, %s}"
+	errs := decodeRoutes(t, fmt.Sprintf(routes, "")).Validate().Errors()
+	if len(errs) != 2 || !strings.Contains(errs[0].Message, hosts) || !strings.Contains(errs[1].Message, hosts) {
+		t.Errorf("got %v, want two errors with %s", errs, hosts)
+	}
+	if left := decodeRoutes(t, fmt.Sprintf(routes, hosts)).Validate().Errors(); len(left) > 0 {
+		t.Errorf("after the cure, the errors are %v", left)
+	}
+}
+
 func TestABypassIsReportedAtTheRouteThatChanges(t *testing.T) {
 	t.Parallel()
 	spec := &routetable.Spec{Routes: []routetable.Route{

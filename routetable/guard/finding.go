@@ -42,6 +42,7 @@ type Finding[R any] struct {
 
 // completeFindings chooses the route to blame and the wording of each finding.
 func (a *audit[R]) completeFindings() []Finding[R] {
+	hosts := a.neededHosts()
 	for i := range a.findings {
 		f := &a.findings[i]
 		open, protected := a.Describe(f.Open.Of), a.Describe(f.Protected.Of)
@@ -56,9 +57,26 @@ func (a *audit[R]) completeFindings() []Finding[R] {
 		f.Fault = fmt.Sprintf("route %q serves %s without the %s of route %q",
 			open.Name, f.request(), open.MissingGuard(protected.Of), protected.Name)
 		f.Cures = fmt.Sprintf("%s. If it is meant to, add exempt_from: %s to %q",
-			a.cure(f), yamlList(f.ExemptFrom), open.Name)
+			a.cure(f, hosts[protected]), yamlList(f.ExemptFrom), open.Name)
 	}
 	return a.findings
+}
+
+// neededHosts returns, by protected route, the value of hosts that cures all findings about a host.
+func (a *audit[R]) neededHosts() map[*Route[R]][]string {
+	all := map[*Route[R]][]string{}
+	for _, f := range a.findings {
+		if f.host != "" {
+			protected := a.Describe(f.Protected.Of)
+			all[protected] = append(all[protected], a.Describe(f.Open.Of).Hosts...)
+		}
+	}
+	for protected, hosts := range all {
+		hosts = append(hosts, protected.Hosts...)
+		slices.Sort(hosts)
+		all[protected] = slices.Compact(hosts)
+	}
+	return all
 }
 
 func (f *Finding[R]) request() string {
@@ -76,8 +94,8 @@ func (f *Finding[R]) request() string {
 	return text
 }
 
-// cure returns the change that keeps the guard in force.
-func (a *audit[R]) cure(f *Finding[R]) string {
+// cure returns the change that keeps the guard in force. hosts is what the protected route must list.
+func (a *audit[R]) cure(f *Finding[R], hosts []string) string {
 	open, protected := a.Describe(f.Open.Of), a.Describe(f.Protected.Of)
 	switch {
 	case f.Kind == OtherMethod:
@@ -92,9 +110,6 @@ func (a *audit[R]) cure(f *Finding[R]) string {
 	}
 	var keys []string
 	if f.host != "" {
-		hosts := slices.Concat(protected.Hosts, open.Hosts)
-		slices.Sort(hosts)
-		hosts = slices.Compact(hosts)
 		if len(hosts) > MaxTried {
 			keys = append(keys, fmt.Sprintf("the hosts of %q as well", open.Name))
 		} else {
