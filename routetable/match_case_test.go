@@ -177,6 +177,37 @@ func TestAnEndingDoesNotHideAGuardOrALimit(t *testing.T) {
 	}
 }
 
+func TestTheFrontControllerOfPHPDoesNotHideAGuardOrALimit(t *testing.T) {
+	t.Parallel()
+	openBelow := func(prefix string) string {
+		return "- {name: open, upstream: app, match: {path_prefix: " + prefix + "}}\n"
+	}
+	for routes, paths := range map[string]map[string]string{
+		openSite + keyedAdmin + openBelow("/admin/health"): {
+			"/index.php/admin": "admin", "/index.phpadmin": "admin", "/INDEX.PHP/admin/users/": "admin", "/index.php/admin.json": "admin",
+			"/index.php/ADMIN": "400", "/index.php/admin;x": "400",
+			"/index.php": "site", "/index.php/blog": "site", "/index.php/admin/health": "site", "/blog/index.php/admin": "site",
+		},
+		openSite + guardFor("match: [{path: /shop/orders}, {path_regex: '/users/[0-9]+/.*'}]"): {
+			"/shop/index.php/orders": "guard", "/shop/index.php/orders/": "guard", "/index.php/users/7/": "guard", "/index.php/users/7": "site",
+		},
+		openSite + "- {name: login, upstream: app, limits: slow, match: {path: /login}}\nlimits: [{name: slow, rate: 1/s}]": {
+			"/index.php/login": "login",
+		},
+		keyedAdmin + openBelow("/index.php"):               {"/index.php/admin": "admin", "/index.php/blog": "open"},
+		keyedAdmin + openBelow("/index.php/admin/help"):    {"/index.php/admin/help/1": "open"},
+		guardFor("hosts: ['*']") + openBelow("/index.php"): {"/index.php/s/1": "open"},
+		"- {name: site, upstream: other}\n" + keyedAdmin:   {"/index.php/admin": "site"},
+	} {
+		table := compile(t, decodeRoutes(t, routes).Spec)
+		for path, want := range paths {
+			if got := servedBy(table, requestOn("http", "a.test", path)); got != want {
+				t.Errorf("%s got %s, want %s, with\n%s", path, got, want, routes)
+			}
+		}
+	}
+}
+
 func TestARecompiledTableIgnoresTheCaseOfItsNewRoutes(t *testing.T) {
 	t.Parallel()
 	all := decodeRoutes(t, keyedAdmin+guardFor("hosts: [a.test], match: [{path_prefix: /Billing}]")+openSite).Spec.Objects()

@@ -17,6 +17,20 @@ type reading[R any] struct {
 	route    *Route[R] // the restricted route of the path
 	length   int
 	hasSlash bool
+
+	skipsFrontController bool // the reading is the beginning of the path without its front controller
+}
+
+// of returns the reading in the case of the path sent.
+func (x reading[R]) of(sent []byte) []byte {
+	if x.skipsFrontController {
+		sent = appendWithoutFrontController(nil, sent, match.AppendFolded(nil, sent))
+	}
+	path := slices.Clone(sent[:x.length])
+	if x.hasSlash {
+		path = append(path, '/')
+	}
+	return path
 }
 
 // hiddenByEnding returns the reading that a request of own misses only by the end of its path, or by that and its case.
@@ -29,20 +43,31 @@ func (t *Table[R]) hiddenByEnding(r *Request, own *Route[R]) reading[R] {
 	defer foldedPaths.Put(buffer)
 	*buffer = match.AppendFolded(slices.Grow((*buffer)[:0], 2*len(r.Path)+1), r.Path)
 	sent := *buffer
+	return t.tryEndings(sent, func(path []byte, addsSlash bool) *Route[R] {
+		if hidden := t.guardOfReading(r, sent, path, addsSlash, own); hidden != nil && !own.spellsOut(sent, path) {
+			return hidden
+		}
+		return nil
+	})
+}
+
+// tryEndings returns the first reading of whole with another ending for which guardOf has a route. whole is in lower
+// case, and its spare capacity is used for the readings.
+func (t *Table[R]) tryEndings(whole []byte, guardOf func(path []byte, addsSlash bool) *Route[R]) reading[R] {
 	for _, cut := range endings {
-		path := cut(sent)
+		path := cut(whole)
 		if len(path) == 0 {
 			continue
 		}
-		if len(path) < len(sent) && t.ends.mayEndPath(lastSegment(path)) {
-			if hidden := t.guardOfReading(r, sent, path, own); hidden != nil {
-				return reading[R]{hidden, len(path), false}
+		if len(path) < len(whole) && t.ends.mayEndPath(lastSegment(path)) {
+			if hidden := guardOf(path, false); hidden != nil {
+				return reading[R]{route: hidden, length: len(path)}
 			}
 		}
 		if t.ends.mayPrecedeSlash(lastSegment(path)) {
-			withSlash := append(append(sent[len(sent):], path...), '/')
-			if hidden := t.guardOfReading(r, sent, withSlash, own); hidden != nil {
-				return reading[R]{hidden, len(path), true}
+			withSlash := append(append(whole[len(whole):], path...), '/')
+			if hidden := guardOf(withSlash, true); hidden != nil {
+				return reading[R]{route: hidden, length: len(path), hasSlash: true}
 			}
 		}
 	}
@@ -50,27 +75,23 @@ func (t *Table[R]) hiddenByEnding(r *Request, own *Route[R]) reading[R] {
 }
 
 // guardOfReading returns the route that keeps path from the content of own, and says nothing about the path sent. Both
-// paths are in lower case.
-func (t *Table[R]) guardOfReading(r *Request, sent, path []byte, own *Route[R]) *Route[R] {
+// paths are in lower case. addsSlash says that the final slash of path is a guess.
+func (t *Table[R]) guardOfReading(r *Request, sent, path []byte, addsSlash bool, own *Route[R]) *Route[R] {
 	other := r.forMatch()
 	other.Path = path
-	hidden := t.findGuard(other, sent, own)
+	hidden := t.findGuard(other, sent, addsSlash, own)
 	if hidden == nil && r.Listener == "http" && (r.HTTPS || own.servesHTTPS()) {
 		other.Listener = "https"
-		hidden = t.findGuard(other, sent, own)
+		hidden = t.findGuard(other, sent, addsSlash, own)
 	}
-	if hidden == nil || own.spellsOut(sent, path) {
-		return nil
-	}
-	if hidden.RewritesPath && !own.RewritesPath {
+	if hidden != nil && hidden.RewritesPath && !own.RewritesPath {
 		return nil // it guards other content than the upstream has at the path sent
 	}
 	return hidden
 }
 
 // findGuard is guardOfReading for one listener.
-func (t *Table[R]) findGuard(r *match.Request, sent []byte, own *Route[R]) *Route[R] {
-	name, hasSlash := bytes.CutSuffix(r.Path, []byte("/"))
+func (t *Table[R]) findGuard(r *match.Request, sent []byte, addsSlash bool, own *Route[R]) *Route[R] {
 	for m := range t.foldedIndex.Candidates(r) {
 		if !m.Admits(r) {
 			continue
@@ -82,7 +103,7 @@ func (t *Table[R]) findGuard(r *match.Request, sent []byte, own *Route[R]) *Rout
 			}
 		case m.Fits(sent) || m.Excludes(sent):
 			return nil
-		case !hasSlash || other.ends.expectsSlashAfter(lastSegment(name)):
+		case !addsSlash || other.ends.expectsSlashAfter(lastSegment(withoutSlash(r.Path))):
 			return other
 		}
 	}

@@ -2,7 +2,6 @@ package guard
 
 import (
 	"bytes"
-	"slices"
 	"sync"
 
 	"github.com/meshgw/meshgw/routetable/match"
@@ -13,6 +12,7 @@ import (
 //	/admin;x, /admin%0A   parameters and a final line break   parameters.go
 //	/ADMIN                case                                case.go
 //	/admin/, /admin.json  the list endings, below             ending.go
+//	/index.php/admin      the front controller of PHP         frontcontroller.go
 //
 // A spelling matters if the request's own route bypasses the route of the other reading: see Route.bypasses. The request
 // is then handed over to that route, or rejected. Package envoy of meshgw-xds must send each spelling to the nodes.
@@ -71,16 +71,16 @@ func (t *Table[R]) IsPlain(index int, path []byte) bool {
 	return t.checks[index] == checkNoPaths || !t.initials.admits(path)
 }
 
-// HidesGuard reports whether Respell has a result. It does not allocate.
+// HidesGuard reports whether Respell has a result. It does not allocate for a path without a front controller.
 func (t *Table[R]) HidesGuard(r *Request, own *Route[R]) bool {
 	if t.IsPlain(own.Index, r.Path) {
 		return false
 	}
 	hidden, _ := t.hiddenByCase(r, own)
-	return hidden != nil || t.hiddenByEnding(r, own).route != nil
+	return hidden != nil || t.hiddenByEnding(r, own).route != nil || t.hiddenByFrontController(r, own).route != nil
 }
 
-// Respell returns the restricted path that a request of the route own gets past by its case or its ending. That is the
+// Respell returns the restricted path that a request of the route own gets past by its spelling. That is the
 // path as the restricted route spells it, or the path of r if it differs from a pattern by case. If there is no such
 // path, Respell returns nil, and does not allocate.
 //
@@ -95,12 +95,12 @@ func (t *Table[R]) Respell(r *Request, own *Route[R]) (path []byte, canHandOver 
 	}
 	hidden := t.hiddenByEnding(r, own)
 	if hidden.route == nil {
+		hidden = t.hiddenByFrontController(r, own)
+	}
+	if hidden.route == nil {
 		return nil, false
 	}
-	path = slices.Clone(r.Path[:hidden.length])
-	if hidden.hasSlash {
-		path = append(path, '/')
-	}
+	path = hidden.of(r.Path)
 	return path, t.canHandOver(r, path, own, hidden.route) && !escapesLimit(own, hidden.route, path)
 }
 

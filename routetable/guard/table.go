@@ -72,6 +72,7 @@ func (t *Table[R]) Update(old *Table[R], changed []*R, older match.Older[R], ind
 		}
 		t.checks[r.Index] = needed
 	}
+	t.initials.add(FrontController)
 	for r := range t.restricted() {
 		for i := range r.Matches {
 			t.initials.add(r.Matches[i].Beginning())
@@ -143,8 +144,8 @@ func (s summary[R]) checkFor(r *Route[R]) check {
 	return checkCapitals
 }
 
-// initials is a filter for the two characters after a path's first slash, in any case. No spelling changes them, so it
-// spares most requests all further lookups.
+// initials is a filter for the two characters after a path's first slash, in any case. Only a front controller
+// changes them, so it spares most requests all further lookups.
 type initials struct{ byteSet }
 
 // add admits the paths that begin with a text, or with that text without its final slash.

@@ -20,7 +20,7 @@ func (m *Matcher) CheckLenientServers(x *exchange.Exchange) bool {
 		x.Path = path // the upstream still gets the path as it was sent
 		return m.match(x)
 	}
-	detail := "The path differs from a protected path only by its case or its ending. " +
+	detail := "The path differs from a protected path only by its case, its ending or index.php. " +
 		"Some servers ignore that difference, and would serve that path."
 	if hasIgnoredPart(x) {
 		detail = "The path has a semicolon or ends with a line break. " +

@@ -5,6 +5,8 @@ import (
 
 	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	matcher "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
+
+	"github.com/meshgw/meshgw/routetable/guard"
 )
 
 // A plain request is spelled in the node's canonical form, so no normalization can change it. A segment of its path neither
@@ -26,8 +28,9 @@ var (
 	plainMethods = []string{"GET", "POST", "HEAD", "PUT", "PATCH", "DELETE"}
 )
 
-// gates returns the routes that send the requests which are not plain to the nodes.
-func gates(onlyHTTPS bool) (all []*route.Route) {
+// gates returns the routes that send the requests which are not plain to the nodes. hasRestricted says that some route
+// has a guard or a limit.
+func gates(onlyHTTPS, hasRestricted bool) (all []*route.Route) {
 	add := func(name string, isIdempotent bool, conditions ...*route.HeaderMatcher) {
 		m := everyPath()
 		m.Headers = conditions
@@ -52,6 +55,9 @@ func gates(onlyHTTPS bool) (all []*route.Route) {
 	addWithRetry("path", not(header(":path", regex(plainTarget))))
 	// A node hides these cookies from all services.
 	addWithRetry("login", header("cookie", contains("meshgw-login-")))
+	if hasRestricted {
+		addWithRetry("php", header(":path", contains(guard.FrontController)))
+	}
 	if onlyHTTPS {
 		addWithRetry("http", not(header("x-forwarded-proto", exact("https"))))
 	}
