@@ -106,8 +106,8 @@ func (hs *homes) isHome(k Key) bool { return hs.members.homeOf(k) == hs.self }
 func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mesh *meshState) *tokenPool {
 	if l.Monthly {
 		l = hs.limitOf(key, l)
-		hs.reviewMonthlyPool(now, key, l, mesh)
 		mesh.counted = hs.counted(key, l)
+		hs.reviewMonthlyPool(now, key, l, mesh)
 	}
 	pool := hs.tokenPoolAt(now, key)
 	if pool == nil {

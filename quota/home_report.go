@@ -76,6 +76,9 @@ func (pool *tokenPool) applyReport(
 	if holder == nil {
 		return g, 0, false
 	}
+	if pool.limit.Monthly && repeatsOverdueReport(r) {
+		pool.mayBeOvercharged = true
+	}
 	budget := pool.budget(mesh)
 	pool.fillPool(now, budget)
 	pool.divideBurst(mesh)

@@ -16,6 +16,8 @@ type tokenPool struct {
 	followsFailure bool   // the key has moved here just after a failure, which may have lost its count
 	hasOwnUse      bool   // a long quota was charged or handed over to this node since it last moved away: see adoptCount
 
+	mayBeOvercharged bool // a fault may have cost a monthly pool tokens: see reconcile
+
 	split  rare[burstSplit]
 	excess rare[excessUse]
 }

@@ -81,12 +81,18 @@ func TestALostRefundReturnsEvenIfNoRequestWasBilled(t *testing.T) {
 	}
 }
 
-// The tenants send a few requests during a fault, and ask for the rest of their quota soon afterwards.
-func TestAFaultChargesNoRequestTwice(t *testing.T) {
+// The tenants send a few requests during a fault, and ask for the rest of their quota soon afterwards. The last requests
+// may have to wait until the pool is reconciled.
+func TestATenantGetsItsWholeQuotaSoonAfterAFault(t *testing.T) {
 	const amount = 41
 	faults := map[string]func(*cluster){
 		"a pause of 2 s": func(c *cluster) { c.pause(c.nodes[0], 2*time.Second) },
 		"a pause of 5 s": func(c *cluster) { c.pause(c.nodes[0], 5*time.Second) },
+		"a pause that ends as gossip finds it": func(c *cluster) {
+			c.announce(c.nodes[0], quota.Failed, 4800*ms, 4810*ms)
+			c.pause(c.nodes[0], 5*time.Second)
+			c.announce(c.nodes[0], quota.Alive, 0, 10*ms)
+		},
 		"a restart": func(c *cluster) {
 			c.stop(c.nodes[0])
 			c.start(0)
@@ -101,7 +107,7 @@ func TestAFaultChargesNoRequestTwice(t *testing.T) {
 					c.start(i)
 				}
 				c.run(40 * time.Second)
-				served := make([]int, 60)
+				served := make([]int, 200)
 				send := func(tenant int, p *process) {
 					c.take(p, ask(l, fmt.Sprint(tenant)), func(allowed bool) {
 						if allowed {
@@ -117,11 +123,11 @@ func TestAFaultChargesNoRequestTwice(t *testing.T) {
 				c.run(2 * time.Second)
 				fault(c)
 				c.run(15 * time.Second)
-				for range amount + 5 {
+				for range 140 { // until 50 s after the fault
 					for tenant := range served {
 						send(tenant, c.anyNode())
 					}
-					c.run(time.Second)
+					c.run(250 * ms)
 				}
 				for tenant, got := range served {
 					if got < amount || got > amount+amount/10 {
@@ -129,6 +135,28 @@ func TestAFaultChargesNoRequestTwice(t *testing.T) {
 					}
 				}
 			})
+		}
+	}
+}
+
+func TestSlowResponsesDoNotRenewAMonthlyQuota(t *testing.T) {
+	const amount = 50
+	for hasFault, most := range map[bool]int{false: amount, true: amount + amount/10} {
+		l := monthly("calls", amount)
+		c, a := newCluster(l), homedAt(t, l, 0)
+		c.responseTime = 5 * time.Minute
+		c.run(time.Minute)
+		got := c.sendInTurn(a, amount+10)
+		if hasFault {
+			c.stop(c.nodes[2])
+			c.start(2)
+		}
+		for range 4 {
+			c.run(30 * time.Second)
+			got += c.sendInTurn(a, 20)
+		}
+		if got < amount || got > most {
+			t.Errorf("with a fault: %t, %d requests were admitted, want %d to %d", hasFault, got, amount, most)
 		}
 	}
 }

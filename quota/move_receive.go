@@ -167,6 +167,7 @@ func (m quotaCount) receive(now time.Duration, hs *homes, from *peers.Peer) {
 	if !isRepeated || pool.phase == learning { // a repetition would undo the refunds since the first handover
 		hs.adoptCount(now, pool, m)
 		pool.hasOwnUse = true
+		pool.mayBeOvercharged = m.limit.Monthly
 		pool.bucket.tokens = min(pool.bucket.tokens, max(0, pool.capacity()-taken))
 		pool.noteSurplus(now, taken-pool.limit.Burst)
 		pool.noteMove(now)

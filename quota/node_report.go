@@ -141,16 +141,9 @@ func (e *entry) makeReport(now time.Duration, homeNode *peers.Peer) wire.Report 
 	e.demand.estimate(now)
 	e.releaseDue = e.releaseDue && !e.isQueue() // the home has asked for a report while only waiting requests are left
 	e.releaseDue = e.releaseDue && !e.slots.isInUse()
-	base := e.charged
-	if e.leavesUseToLedger(now, homeNode) {
-		base = e.admitted
-	}
 	next := max(e.seq+1, sequenceAt(now))
 	if !e.isLeased && e.seq == e.ackSeq {
 		e.ackSeq = next - 1 // no report is unanswered: homeUnreachable counts from this one
-		if e.limit.Monthly {
-			e.homeNode = homeNode // leavesUseToLedger can then tell that the key has moved, even before the first lease
-		}
 	}
 	e.seq = next
 	waiting := e.waitingCost()
@@ -159,7 +152,7 @@ func (e *entry) makeReport(now time.Duration, homeNode *peers.Peer) wire.Report 
 		Limit:    uint64(e.limit.id()),
 		Seq:      e.seq,
 		Count:    e.admitted,
-		Base:     base,
+		Base:     e.charged,
 		Demand:   float64(e.demand.rate),
 		Want:     max(waiting, int64(e.maxCost), 1),
 		Starving: e.starving || waiting > 0,
@@ -374,8 +367,8 @@ func (e *entry) littleToReport(period time.Duration) bool {
 const sequenceTick = 100 * time.Microsecond
 
 // sequenceAt is the sequence number of a report sent at now. It encodes the time, so
-// that the answer shows how old the report is. Only its sender reads it as a time. It is
-// never 0.
+// that the answer shows how old the report is. Other nodes can use only the difference of two
+// numbers. It is never 0.
 func sequenceAt(now time.Duration) int64 { return int64(now/sequenceTick) + 1 }
 
 // sentAt is the time that sequenceAt encoded.

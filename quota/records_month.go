@@ -17,6 +17,7 @@ func (hs *homes) mergeMonthlyRecord(now time.Duration, wallTime time.Time, r Rec
 	_, added := hs.records.merge(r)
 	if pool := hs.tokenPoolAt(now, r.Key); added && pool != nil {
 		pool.raiseTo(now, float64(r.Taken))
+		pool.mayBeOvercharged = true
 	}
 	return added
 }

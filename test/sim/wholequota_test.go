@@ -110,13 +110,13 @@ func (t *persistentTenant) sendSome(nodes []*machine) {
 	}
 }
 
-// useUp sends requests until a rejection is final. A lost refund returns after ten minutes.
+// useUp sends requests until a rejection is final.
 func (t *persistentTenant) useUp(w *world) {
 	for waited := time.Duration(0); !t.isUsedUp && !w.failed(); {
 		wait := t.send(w.machines[t.r.IntN(len(w.machines))], "/")
 		time.Sleep(wait)
 		waited += wait
-		if waited > 12*time.Minute {
+		if waited > 45*time.Second {
 			w.log.fail("%s has had %d of %d requests, and is still told to try again", t.name, t.served, t.amount)
 		}
 	}
