@@ -139,7 +139,8 @@ func (pool *tokenPool) expireLeases(now time.Duration, mesh *meshState) {
 	if s := pool.split.get(); s.othersPart == 0 && s.reserved == 0 && s.localShare() == 1 {
 		pool.split.clear()
 	}
-	if x := pool.excess.value; x != nil && !x.overdraft.matters(now) && !x.surplus.matters(now) && !x.open.matters(now) {
+	x := pool.excess.value
+	if x != nil && !x.overdraft.matters(now) && !x.surplus.matters(now) && !x.open.matters(now) {
 		pool.excess.clear()
 	}
 }

@@ -389,7 +389,8 @@ type HealthCheck struct {
 	Expect string `json:"expect,omitempty"`
 
 	// Replaces `interval` while a healthy endpoint fails its checks, or an unhealthy endpoint passes them.
-	// Allowed: `100ms` to `interval`.
+	// It cannot be longer than `interval`.
+	// Allowed: at least `100ms`.
 	// Default: a quarter of `interval`.
 	FastInterval Duration `json:"fast_interval,omitempty"`
 }
