@@ -152,6 +152,23 @@ func TestOwnClientsGoFirstInTheQueue(t *testing.T) {
 	})
 }
 
+func TestASessionInAnotherRegionWaitsInItsQueue(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newVirtualNet(t)
+		spec := n.withFullEU(n.startSmallService("us").addr)
+		spec.Upstreams[0].Balance = &routetable.Balance{Sticky: &routetable.Sticky{Cookie: "session"}}
+		eu, others := n.throughGateways(spec)
+		resp, _, _ := others[0].dial(t).send(get).answer("GET")
+		cookie, _, _ := strings.Cut(resp.Header.Get("Set-Cookie"), ";")
+		own := others[0].sendOwn(t, 2, 300*time.Millisecond)
+		if got := eu.flood(t, "GET / HTTP/1.1\r\nHost: a\r\nCookie: "+cookie+"\r\n\r\n").by; got["us"] != 400 {
+			t.Errorf("got %v, want all from us", got)
+		}
+		own.Wait()
+	})
+}
+
 // sendOwn sends requests at a rate for twelve seconds, and expects each to be served within the given time.
 func (g *linked) sendOwn(t *testing.T, rate int, within time.Duration) *sync.WaitGroup {
 	t.Helper()

@@ -22,6 +22,7 @@ const overflowAfter = time.Second
 func leaveQueueAt(x *exchange.Exchange, e *endpoint.Endpoint, began time.Time) time.Time {
 	switch {
 	case !hasStatedCapacity(x, e):
+	case x.Attempt.Claim.Rank == spill.Session: // no other region can take it
 	case givesWay(x):
 		return began.Add(x.Attempt.Claim.Wait())
 	case mayOverflow(x, e):
@@ -73,21 +74,17 @@ func (fw *Forwarder) admitAfterQueue(x *exchange.Exchange, e *endpoint.Endpoint,
 		return admission{} // the client's node tries the other regions
 	}
 	fw.noteRefusal(x, full, now)
-	switch {
-	case !givesWay(x):
-		x.Scratch.Tried = x.Scratch.Tried[:len(x.Scratch.Tried)-1] // the request may come back to e
-		x.Attempt.OverflowsFrom = e
-		x.Attempt.HasOverflowed = true
-		x.Attempt.MovedAt = now
-	case x.Attempt.Claim.Rank == spill.Session:
-		full.Gate.CountRejected()
-		return admission{}
-	default:
+	if givesWay(x) {
 		for _, other := range u.Endpoints {
 			if plan.RegionOf(other) == full {
 				x.Scratch.Tried = append(x.Scratch.Tried, other.State)
 			}
 		}
+	} else {
+		x.Scratch.Tried = x.Scratch.Tried[:len(x.Scratch.Tried)-1] // the request may come back to e
+		x.Attempt.OverflowsFrom = e
+		x.Attempt.HasOverflowed = true
+		x.Attempt.MovedAt = now
 	}
 	return fw.divert(x, plan, full, now)
 }
