@@ -42,13 +42,13 @@ func (a *Access) checkRequest(x *exchange.Exchange) bool {
 	r := x.Route
 	tenantFromHeader(x)
 	mayBeEnvoy := r.RateLimits && x.IsForRateLimitService()
+	isForwarded := x.FieldIDs.Has(message.XForwardedFor) && !mayBeEnvoy // Envoy puts its own machine's address there
 	switch {
 	case !mayBeEnvoy && !a.Load.HasCapacity(x):
 		return false
 	case r.Unservable != "":
 		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: r.Unservable})
-	case !r.AdmitsAddress(x.Client),
-		x.FieldIDs.Has(message.XForwardedFor) && !a.admitsForwarded(x, routeAdmits):
+	case !r.AdmitsAddress(x.Client), isForwarded && !a.admitsForwarded(x, routeAdmits):
 		return denyAddress(x, a.Denied.Route)
 	case r.MaxBody > 0 && x.Length > r.MaxBody && !x.GRPC:
 		return x.Result.Reject(problem.BodyTooLarge())
