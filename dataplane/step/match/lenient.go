@@ -45,9 +45,40 @@ func protectedPath(
 	if x.Preflight {
 		return nil, false
 	}
+	if whole := x.Scratch.Match.Path; bytes.IndexByte(x.UpstreamPath, '%') >= 0 {
+		if short := withoutEscapedFormat(whole, x.UpstreamPath); short != nil {
+			x.Scratch.Match.Path = short
+			path, _ = p.Compiled.ProtectedSpelling(&x.Scratch.Match, rule)
+			x.Scratch.Match.Path = whole
+			if path != nil {
+				return path, false
+			}
+		}
+	}
 	if !hasIgnoredPart(x) {
 		return p.Compiled.ProtectedSpelling(&x.Scratch.Match, rule)
 	}
 	x.Scratch.Match.SentPath = x.UpstreamPath
 	return p.Compiled.ProtectedPath(&x.Scratch.Match, rule)
+}
+
+// withoutEscapedFormat returns the canonical path up to and including the last dot that the client has not escaped, or
+// nil if no escaped dot follows that one. Rails matches before it decodes, so it sees one suffix in /users.a%2Eb%2Ec.
+func withoutEscapedFormat(path, sent []byte) []byte {
+	dot := bytes.LastIndexByte(sent, '.')
+	if dot < 0 {
+		return nil
+	}
+	format := bytes.TrimRight(sent[dot:], "/")
+	escaped := bytes.Count(format, []byte("%2E")) + bytes.Count(format, []byte("%2e"))
+	if escaped == 0 || bytes.IndexByte(format, '/') >= 0 {
+		return nil
+	}
+	for range escaped {
+		path = path[:max(bytes.LastIndexByte(path, '.'), 0)]
+	}
+	if dot = bytes.LastIndexByte(path, '.'); dot < 0 {
+		return nil
+	}
+	return path[:dot+1]
 }

@@ -162,3 +162,27 @@ routes:
 		t.Errorf("the preview got %d, want 400", got)
 	}
 }
+
+func TestASuffixWithEscapedDotsDoesNotPassAGuard(t *testing.T) {
+	t.Parallel()
+	gateway := proxytest.Start(t, proxytest.Config{
+		Routes: `
+upstreams: [{name: app, endpoints: ["${SERVICE}"]}]
+routes:
+- {name: rest, upstream: app}
+- name: guarded
+  upstream: app
+  match: [{path_prefix: /admin}, {path: /v1.0}, {path_regex: "/orgs/[^/]+/keys"}]
+  allow: [10.0.0.0/8]`,
+		Service: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}),
+	})
+	for path, want := range map[string]int{
+		"/admin.a%2Eb%2Ec": 400, "/admin.%2e%2E%2e/": 400, "/admin.a%2Eb%2Ec;x": 400, "/admin.a%3Bb%2Ec%2Ed": 400,
+		"/v1.0.a%2Eb%2Ec": 400, "/orgs/a.b/keys.a%2Eb%2Ec": 400, "/admin/x.a%2Eb%2Ec": 403,
+		"/about.a%2Eb%2Ec": 200, "/admin.a.b.c": 200, "/.a%2Eb": 200,
+	} {
+		if got := gateway.Get(path).Status; got != want {
+			t.Errorf("%s got %d, want %d", path, got, want)
+		}
+	}
+}
