@@ -10,19 +10,41 @@ import (
 // what its auth has verified. The upstream trusts these headers, so no route may pass on a client's own values. The
 // call walks all routes.
 //
+// Upstreams that share an endpoint count as one service, as for guards, because each route with a URL in upstream has
+// an upstream of its own.
+//
 // Authorization and Cookie are left out, because they are the client's own credentials, which the upstream verifies.
 func (t *Table) IdentityHeaders() map[string][]string {
 	all := map[string][]string{}
 	for _, r := range t.CompiledRoutes() {
-		for _, name := range r.identityHeaders() {
-			for upstream := range r.Receivers {
-				if name != "authorization" && name != "cookie" && !slices.Contains(all[upstream], name) {
-					all[upstream] = append(all[upstream], name)
-				}
-			}
+		names := slices.DeleteFunc(r.identityHeaders(), func(name string) bool {
+			return name == "authorization" || name == "cookie"
+		})
+		for upstream := range r.Receivers {
+			addMissing(all, upstream, names)
+		}
+	}
+	byEndpoint := map[string][]string{}
+	for _, upstream := range t.services {
+		for _, url := range upstream.urls {
+			addMissing(byEndpoint, url, all[upstream.Name])
+		}
+	}
+	for _, upstream := range t.services {
+		for _, url := range upstream.urls {
+			addMissing(all, upstream.Name, byEndpoint[url])
 		}
 	}
 	return all
+}
+
+// addMissing appends the names that the list of a key lacks.
+func addMissing(lists map[string][]string, key string, names []string) {
+	for _, name := range names {
+		if !slices.Contains(lists[key], name) {
+			lists[key] = append(lists[key], name)
+		}
+	}
 }
 
 // Receivers yields the names of the upstreams that get the route's requests or copies of them.

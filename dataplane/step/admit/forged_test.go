@@ -3,6 +3,7 @@ package admit_test
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/meshgw/meshgw/test/proxytest"
@@ -50,14 +51,17 @@ func TestNoRoutePassesOnAHeaderThatAuthSetsForTheSameUpstream(t *testing.T) {
 			_, _ = io.WriteString(w, r.Header.Get(name))
 		}
 	})
+	other := httptest.NewServer(service)
+	t.Cleanup(other.Close)
 	gateway := proxytest.Start(t, proxytest.Config{Service: service, Routes: `
-upstreams: [{name: app, endpoints: ["${SERVICE}"]}, {name: other, endpoints: ["${SERVICE}"]}]
+upstreams: [{name: app, endpoints: ["${SERVICE}"]}, {name: other, endpoints: ["` + other.URL + `"]}]
 routes:
   - {name: app, match: {path: /app}, upstream: app, auth: {forward: {url: "${SERVICE}", copy_headers: [Remote-User, authorization]}}}
   - {name: keys, match: {path: /keys}, upstream: app, auth: {api_key: {}}, request_headers: {set: {x-plan: "${tenant.plan}"}}}
   - {name: open, match: {path: /open}, upstream: app}
+  - {name: url, match: {path: /url}, upstream: "${SERVICE}"}
   - {name: other, match: {path: /other}, upstream: other}`})
-	for path, want := range map[string]string{"/app": "ann", "/open": "own", "/other": "admin,alias,gold,own"} {
+	for path, want := range map[string]string{"/app": "ann", "/open": "own", "/url": "own", "/other": "admin,alias,gold,own"} {
 		got := gateway.Get(path, "Remote-User: admin,", "Remote.User: alias,", "X-Plan: gold,", "Authorization: own")
 		if string(got.Body) != want {
 			t.Errorf("%s: the service got %q, want %q", path, got.Body, want)
