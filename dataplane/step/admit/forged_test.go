@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/test/proxytest"
 )
 
@@ -39,6 +40,29 @@ routes:
 	} {
 		if got := gateway.Get(c.path, "X-Forwarded-For: "+c.forwardedFor).Status; got != c.want {
 			t.Errorf("%s for %s: got %d, want %d", c.path, c.forwardedFor, got, c.want)
+		}
+	}
+}
+
+// Envoy lets all requests pass if its calls are refused.
+func TestAnEnvoyOnAMachineWithAPublicAddressReachesTheRateLimitService(t *testing.T) {
+	t.Parallel()
+	gateway := proxytest.Start(t, proxytest.Config{Routes: `
+routes:
+  - {name: envoys, hosts: [envoys.test], allow: [127.0.0.0/8], rate_limits: true}
+  - {name: distant, hosts: [distant.test], allow: [203.0.113.0/24], rate_limits: true}
+  - {name: other, hosts: [other.test], allow: [127.0.0.0/8], respond: {status: 200}}`})
+	const permissionDenied = "7"
+	for host, wantsDenial := range map[string]bool{"envoys.test": false, "distant.test": true, "other.test": true} {
+		request := gateway.NewRequest(http.MethodPost, routetable.RateLimitMethod, http.NoBody,
+			"Content-Type: application/grpc", "X-Forwarded-For: 203.0.113.9")
+		request.Host = host
+		got, err := gateway.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if status := got.Header.Get("Grpc-Status"); (status == permissionDenied) != wantsDenial {
+			t.Errorf("%s: got %d with the gRPC status %q", host, got.Status, status)
 		}
 	}
 }
