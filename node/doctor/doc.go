@@ -3,7 +3,7 @@
 // Diagnose runs a fixed list of checks, each in a file of its own: routes, upstreams,
 // members, load, failures, certificates and traffic. Each finding suggests a command to
 // run next (commands.go). The doctor's own checks compare nodes or add up their traffic. A problem that one node can
-// see by itself is described by the part that knows the cause, in that part's findings.go, and the checks only merge
+// see by itself is described by the part that knows the cause, and the checks only merge
 // such findings (reported.go). A new code of a part is also named in the check that shows it, and in
 // docs/reference/doctor.md. Only the fields of api.Finding that JSON has reach the doctor.
 //
