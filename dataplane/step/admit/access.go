@@ -35,7 +35,8 @@ func (a *Access) CheckAddress(x *exchange.Exchange) bool {
 	if !x.Table.Compiled.Access().Admits(x.Client) {
 		return denyAddress(x, a.Denied.Access)
 	}
-	if x.FieldIDs.Has(message.XForwardedFor) && !a.admitsForwarded(x, tableAdmits) {
+	// Only the route shows whether a call of the rate limit service is Envoy's, so checkRequest checks such calls.
+	if x.FieldIDs.Has(message.XForwardedFor) && !x.IsForRateLimitService() && !a.admitsForwarded(x, tableAdmits) {
 		return denyAddress(x, a.Denied.Access)
 	}
 	return true

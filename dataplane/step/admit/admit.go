@@ -46,6 +46,8 @@ func (a *Access) checkRequest(x *exchange.Exchange) bool {
 	switch {
 	case !mayBeEnvoy && !a.Load.HasCapacity(x):
 		return false
+	case isForwarded && x.GRPC && !a.admitsForwarded(x, tableAdmits):
+		return denyAddress(x, a.Denied.Access)
 	case r.Unservable != "":
 		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: r.Unservable})
 	case !r.AdmitsAddress(x.Client), isForwarded && !a.admitsForwarded(x, routeAdmits):

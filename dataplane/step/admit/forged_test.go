@@ -48,12 +48,20 @@ routes:
 func TestAnEnvoyOnAMachineWithAPublicAddressReachesTheRateLimitService(t *testing.T) {
 	t.Parallel()
 	gateway := proxytest.Start(t, proxytest.Config{Routes: `
+access: [{name: inside, allow: [127.0.0.0/8]}]
 routes:
+  - {name: open, hosts: [open.test], respond: {status: 200}}
   - {name: envoys, hosts: [envoys.test], allow: [127.0.0.0/8], rate_limits: true}
   - {name: distant, hosts: [distant.test], allow: [203.0.113.0/24], rate_limits: true}
   - {name: other, hosts: [other.test], allow: [127.0.0.0/8], respond: {status: 200}}`})
+	transport := &http.Transport{Protocols: new(http.Protocols)}
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	t.Cleanup(transport.CloseIdleConnections)
+	gateway.Client = &http.Client{Transport: transport}
 	const permissionDenied = "7"
-	for host, wantsDenial := range map[string]bool{"envoys.test": false, "distant.test": true, "other.test": true} {
+	for host, wantsDenial := range map[string]bool{
+		"envoys.test": false, "distant.test": true, "other.test": true, "open.test": true,
+	} {
 		request := gateway.NewRequest(http.MethodPost, routetable.RateLimitMethod, http.NoBody,
 			"Content-Type: application/grpc", "X-Forwarded-For: 203.0.113.9")
 		request.Host = host
