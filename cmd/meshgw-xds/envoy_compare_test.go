@@ -23,7 +23,7 @@ var (
 
 func TestRealEnvoyAnswersLikeANode(t *testing.T) {
 	t.Parallel()
-	const routesPerTable, requestsPerTable = 14, 400
+	const requestsPerTable = 400
 	n := startNodeForEnvoy(t, "a", "eu", "--trusted-proxies", "192.0.2.0/24", "--forwarded-headers", "remote-user")
 	needs.LoopbackAddresses(t)
 	g := generator{rand.New(rand.NewPCG(*comparisonSeed, 0)), startService(t, "app").Listener.Addr().String()}

@@ -67,6 +67,8 @@ func (g generator) match() object {
 	})
 }
 
+const routesPerTable = 14
+
 // allRoutes lets a table have guards that other routes pass by.
 func allRoutes() (names list) {
 	for i := range routesPerTable {

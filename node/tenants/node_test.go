@@ -190,7 +190,7 @@ func TestAStoredTenantGetsOnlyTheRoutesOfItsPlan(t *testing.T) {
 	p.run("read", "tenant show acme", "suspended", "high", "ci ", "never")
 	p.run("tenants", "tenant resume acme --wait all")
 	p.run("read", "tenant list --plan pro", "acme", "active")
-	p.nodes[0].Apply(p.routes + "  - {name: extra, match: {path_prefix: /extra}}")
+	p.nodes[0].Apply(p.routes + "  - {name: extra, match: {path_prefix: /extra}, exempt_from: api}")
 	p.expect("/", key, "200 acme pro")
 
 	p.run("tenants", "tenant key revoke acme ci") // gossip alone must spread it

@@ -1153,6 +1153,13 @@ spec:
                           check without `path`. The comparison is case-sensitive.
                           Allowed: up to 8 KiB.'
                         type: string
+                      fast_interval:
+                        description: 'Replaces `interval` while a healthy endpoint
+                          fails its checks, or an unhealthy endpoint passes them.
+                          It cannot be longer than `interval`. Allowed: at least `100ms`.
+                          Default: a quarter of `interval`.'
+                        pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
+                        type: string
                       grpc:
                         description: Uses the gRPC health protocol. It requires the
                           protocol `h2c` or `h2`.
@@ -1178,8 +1185,8 @@ spec:
                           a port. Default: the host of the endpoint''s URL.'
                         type: string
                       interval:
-                        description: 'The time between two checks. Allowed: at least
-                          `100ms`. Default: `2s`.'
+                        description: 'The time from the end of a check to the start
+                          of the next check. Allowed: at least `100ms`. Default: `2s`.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
                       path:
@@ -1212,7 +1219,7 @@ spec:
                           the protocol `tcp`.
                         type: boolean
                       timeout:
-                        description: 'How long a check may take. It cannot be longer
+                        description: 'How long a check may take. It can be longer
                           than `interval`. Default: `1s`.'
                         pattern: ^(([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+|0)$
                         type: string
