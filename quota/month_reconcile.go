@@ -33,8 +33,10 @@ func (hs *homes) reconcile(now time.Duration, k Key, pool *tokenPool, mesh *mesh
 	pool.mayBeOvercharged = false
 	pool.expireLeases(now, mesh)
 	margin := max(math.Floor(guessedPart*pool.limit.Burst), float64(mesh.known))
+	// A large quota leaves about half of its margin to the requests that are admitted by the ledger.
+	most := min(margin, math.Floor(margin/2)+float64(mesh.known))
 	if excess := pool.count(now) - float64(hs.ledger.LatestUse(k)); excess > epsilon {
-		pool.putBack(now, min(excess, margin))
+		pool.putBack(now, min(excess, most))
 	}
 }
 

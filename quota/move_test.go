@@ -141,9 +141,7 @@ func TestUseOfALongQuotaCountsOnceIfItIsFirstReportedToTheWrongNode(t *testing.T
 		a.Key = new(quota.Secret).KeyAt(l, []byte("acme"), wall)
 		for distance := 1; distance <= 3; distance++ {
 			m := newMesh(t, 4, l)
-			ledger := &fakeLedger{cluster: new(cluster), used: map[quota.Key]int64{}}
 			for _, e := range m.engines {
-				e.UseLedger(ledger)
 				e.NewRecords(m.now, wall, 0, 1, nil) // a monthly quota needs the date
 			}
 			home := m.home(a)
@@ -156,7 +154,6 @@ func TestUseOfALongQuotaCountsOnceIfItIsFirstReportedToTheWrongNode(t *testing.T
 			})
 			admitted := m.send(mistaken, a, 20, 50*ms)
 			m.run(time.Second)
-			ledger.used[a.Key] = int64(admitted)
 			m.members(mistaken, func(int) quota.MemberState { return quota.Alive })
 			m.run(10 * time.Second)
 			var charged int64
