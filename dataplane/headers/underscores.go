@@ -15,6 +15,9 @@ func keepsUnderscored(x *exchange.Exchange, f *message.Field, e *endpoint.Endpoi
 	if f.ID != message.Underscored || (e.Credential != nil && message.SharesVariable(f.Name, e.Credential.Name)) {
 		return false
 	}
+	if message.EqualFold(f.Name, "script_name") {
+		return false // Gunicorn cuts its value from the path, and so would serve /x/admin as /admin
+	}
 	isMetadata := x.GRPC && e.Protocol() != routetable.HTTP1
 	mayKeep := x.Route.UnderscoresInHeaders || isMetadata
 	return mayKeep && !isImitation(x, f.Name) && !imitatesCredential(x, f.Name, e)

@@ -127,7 +127,7 @@ func TestUnderscoresArePassedOnUnlessTheyImitateAProtectedHeader(t *testing.T) {
 	if got := fateOf(g, "my_tags"); got != "Extended" {
 		t.Errorf("my_tags, to which the route adds a value, is %q", got)
 	}
-	for name := range strings.FieldsSeq("X_Forwarded_For x_real-ip x_meshgw_link Content_Length ssl_client_cert x_request_id X_User x_team x_debug my-own_key") {
+	for name := range strings.FieldsSeq("X_Forwarded_For x_real-ip x_meshgw_link Content_Length ssl_client_cert x_request_id X_User x_team x_debug my-own_key SCRIPT_NAME") {
 		if got := fateOf(g, name); got != "Dropped" {
 			t.Errorf("%s is %q, want it dropped", name, got)
 		}
