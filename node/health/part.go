@@ -6,9 +6,9 @@ import (
 )
 
 // Part returns what the health reports add to a node. They describe running nodes, so they are not saved.
-func (s *State) Part() part.Part {
+func (h *State) Part() part.Part {
 	return part.Part{
 		Name:   "health",
-		States: []saved.Row{{Name: StateName, State: s, Receive: s.ReceiveHeartbeat, Backup: saved.NotBackedUp}},
+		States: []saved.Row{{Name: StateName, State: h, Receive: h.ReceiveHeartbeat, Backup: saved.NotBackedUp}},
 	}
 }
