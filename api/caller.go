@@ -23,8 +23,13 @@ const SecretsHeader = "Meshgw-Needs-Secrets"
 
 // Caller is the sender of a request to the admin API.
 type Caller struct {
-	Name string `json:"name"` // The token's name and the caller's address, as NAME@ADDRESS.
+	// The token's name and the caller's address, as NAME@ADDRESS. For a token of an identity provider, NAME is the name
+	// of the rule, a colon and the claim `sub`.
+	Name string `json:"name"`
 	Role string `json:"role"` // One of `read`, `write`, `source`, `purge` and `tenants`.
+
+	// The ID of the stored token or the rule that admitted the caller. Other callers have no ID.
+	TokenID string `json:"token_id,omitempty"`
 }
 
 // Caller returns who this client is for the node, and whether it may make changes.

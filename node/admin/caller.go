@@ -11,7 +11,7 @@ type callerKey struct{}
 
 // withCaller adds the authenticated caller to the context of r.
 func withCaller(r *http.Request, who Token) *http.Request {
-	identity := api.Caller{Name: callerID(who, r), Role: who.Role}
+	identity := api.Caller{Name: callerID(who, r), Role: who.Role, TokenID: who.id}
 	return r.WithContext(context.WithValue(r.Context(), callerKey{}, identity))
 }
 

@@ -40,6 +40,7 @@ const minTokenLength = 16
 type Token struct {
 	Name string
 	Role string
+	id   string // of a stored token or a rule
 	sum  [sha256.Size]byte
 	san  string // name in a client certificate, instead of a token
 	weak bool   // shorter than minTokenLength
