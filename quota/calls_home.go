@@ -76,8 +76,8 @@ func (e *Engine) serveCall(now time.Duration, call *wire.Call) wire.Answer {
 func (hs *homes) poolOfCall(now time.Duration, call *wire.Call) (*tokenPool, meshState) {
 	key := Key(call.Key)
 	l := hs.limits[limitID(call.Limit)]
-	mesh := hs.meshState(now)
-	if l == nil || !hs.isHome(key) {
+	mesh := hs.meshState(now, key)
+	if l == nil || mesh.standIn {
 		return nil, mesh
 	}
 	if l.Local || l.kind() == concurrencyLimit {

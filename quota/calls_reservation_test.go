@@ -201,6 +201,7 @@ func TestOneReservationIsAdmittedWhileTheHomeDoesNotAnswer(t *testing.T) {
 	}
 }
 
+// After a second without answers, the node reports to a stand-in.
 func TestUnusedKeysGetAReservationWhileTheirHomeIsPaused(t *testing.T) {
 	l := rate("l", 500, 30000)
 	m := newMesh(t, 4, l)

@@ -154,8 +154,11 @@ func (e *Engine) sendReports(
 func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *entry, members *membership) {
 	en.mu.Lock()
 	en.reportQueued = false
-	to := members.homeOf(en.key)
-	if en.evicted {
+	to := members.reachableHome(en.key, now)
+	if !en.mayUseStandIn(now, members) {
+		to = members.homeOf(en.key)
+	}
+	if en.evicted || to == nil {
 		en.mu.Unlock()
 		return
 	}
@@ -181,7 +184,7 @@ func (e *Engine) sendReport(now time.Duration, out *Output, h wire.Header, en *e
 	}
 	en.mu.Unlock()
 	if to != e.self {
-		to.NoteReport(now)
+		e.awaitAnswer(now, to, Key(r.Key), members)
 		e.outbox.write(out, h, to.ID, r.Append)
 		return
 	}

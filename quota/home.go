@@ -93,13 +93,10 @@ func (hs *homes) adapt(now time.Duration, k Key, pool keyPool) {
 	case l == nil || l.Local:
 		hs.deletePool(now, k)
 	case l != old:
-		mesh := hs.meshState(now)
+		mesh := hs.meshState(now, k)
 		pool.rescale(now, hs.limitOf(k, l), &mesh)
 	}
 }
-
-// isHome reports whether this node is the home of k.
-func (hs *homes) isHome(k Key) bool { return hs.members.homeOf(k) == hs.self }
 
 // poolOf returns the token pool of a key, and creates it if there is none. It returns nil if there is no
 // room. claim is the rate that a former home has leased to the node that asks.
@@ -130,7 +127,12 @@ func (hs *homes) poolOf(now time.Duration, key Key, l *Limit, claim float64, mes
 		}
 		hs.byKey[key] = pool
 	}
-	hs.takeOverTokens(now, key, pool)
+	if !mesh.standIn {
+		if mesh.changesInOrder {
+			pool.dropAssumedUse(now)
+		}
+		hs.takeOverTokens(now, key, pool)
+	}
 	return pool
 }
 
@@ -154,10 +156,10 @@ func (hs *homes) evictIdle(now time.Duration, most int) {
 			return
 		}
 		if now-pool.base().lastReport > forgetIdleHome {
-			mesh := hs.meshState(now)
+			mesh := hs.meshState(now, k)
 			_, isIdle := pool.evictionCost(now, &mesh)
 			tokens, hasTokens := pool.(*tokenPool)
-			if isIdle && (!hasTokens || hs.isLikeNew(now, k, tokens) || hs.isSpare(now, k, tokens)) {
+			if isIdle && (!hasTokens || hs.isLikeNew(now, k, tokens) || tokens.hasStoodIn(&mesh) || hs.isSpare(now, k, tokens)) {
 				hs.forgetPool(k)
 			}
 		}
@@ -177,6 +179,13 @@ func (hs *homes) isLikeNew(now time.Duration, k Key, pool *tokenPool) bool {
 		(!pool.limit.durable() || hs.mostUnused(now, k, pool.limit) > pool.limit.Burst-1)
 }
 
+// hasStoodIn reports whether an idle pool is left over from a time in which the home did not answer. Such a pool
+// refills slowly, and a later handover would be charged to its few tokens.
+func (pool *tokenPool) hasStoodIn(mesh *meshState) bool {
+	isMeshStable := mesh.liveFraction == 1 && mesh.noRecentChange
+	return mesh.standIn && isMeshStable && pool.limit.kind() == rateLimit
+}
+
 // makeRoom makes room for one more key. Of a small sample of unused keys it deletes the
 // one with the fullest pool. It returns false if all are in use.
 func (hs *homes) makeRoom(now time.Duration) bool {
@@ -185,7 +194,7 @@ func (hs *homes) makeRoom(now time.Duration) bool {
 	}
 	hs.shortages.note(now)
 	victim, found := cheapest(maps.Keys(hs.byKey), func(k Key) (float64, bool) {
-		mesh := hs.meshState(now)
+		mesh := hs.meshState(now, k)
 		return hs.byKey[k].evictionCost(now, &mesh)
 	})
 	if found {
@@ -200,6 +209,9 @@ type meshState struct {
 	fractionRising  bool    // a higher liveFraction is known but does not apply yet
 	known           int     // nodes that count as members
 	noRecentFailure bool
+	noRecentChange  bool
+	maybePartition  bool // nodes failed recently and more may follow: a crash and a partition begin alike
+	standIn         bool // this node is not the home, but answers because some node cannot reach the home
 	period          time.Duration
 	peers           *peers.Set
 	audit           *audit
@@ -214,14 +226,17 @@ type meshState struct {
 	spansRegions    bool
 }
 
-// meshState returns what a home needs to know of the mesh.
-func (hs *homes) meshState(now time.Duration) meshState {
+// meshState returns what the home of k needs to know of the mesh.
+func (hs *homes) meshState(now time.Duration, k Key) meshState {
 	members := hs.members
 	return meshState{
 		liveFraction:    members.FractionInForce(now),
 		fractionRising:  members.FractionRising(now),
 		known:           members.Known,
 		noRecentFailure: members.NoRecentFailure(now),
+		noRecentChange:  members.NoRecentChange(now),
+		maybePartition:  members.MaybePartition(now),
+		standIn:         members.homeOf(k) != hs.self,
 		period:          members.period,
 		peers:           hs.peers,
 		audit:           hs.audit,

@@ -15,6 +15,11 @@ func (pool *basePool) budget(mesh *meshState) float64 {
 	if !l.Open {
 		r = min(whole, l.sideBudget(mesh.liveFraction)+outside.healingRate)
 	}
+	mayHaveOtherHome := mesh.standIn || (mesh.maybePartition && outside.adoptedRate > 0)
+	if !l.Open && mayHaveOtherHome {
+		standing := l.standingShare(mesh.known) * int64(len(mesh.live)) // the other home reserves these too
+		r = min(r, pool.standInBudget(whole, mesh)+float64(standing))
+	}
 	switch { // hold back what silent nodes may still use
 	case pool.silentHolders > 1 || l.Slots > 0: // probably a partition, or slots that may still be in use
 		r = min(r, whole-outside.silentRate)
@@ -27,6 +32,21 @@ func (pool *basePool) budget(mesh *meshState) float64 {
 		r = min(r, l.sideBudget(answering)+float64(standing))
 	}
 	return r
+}
+
+// standInBudget is the budget while another node may also be serving the key: only what
+// nodes reported as leased by it.
+func (pool *basePool) standInBudget(whole float64, mesh *meshState) float64 {
+	isolated := pool.limit.Isolated
+	here := float64(pool.liveHolders) / float64(mesh.known)
+	switch {
+	case here > 0.5: // most nodes report here; another home, if there is one, serves the others
+		return whole * usableShare(here, isolated)
+	case pool.liveHolders < 2 && mesh.standIn: // no other node reports here: this one may be cut off
+		return isolated * whole / float64(mesh.known)
+	default:
+		return pool.outside.get().adoptedRate
+	}
 }
 
 // capacity is the most tokens that the pool can hold: the burst, less what is reserved

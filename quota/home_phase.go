@@ -6,8 +6,8 @@ import "time"
 type phase uint8
 
 const (
-	// inactive is the phase of a pool that has to take over its key before it serves as the home. It is new, or its
-	// key has moved away and may return. Its handover is partial.
+	// inactive is the phase of a pool that has to take over its key before it serves as the home. It is new, it stands
+	// in for a home that does not answer, or its key has moved away and may return. Its handover is partial.
 	inactive phase = iota
 	// learning is the phase of a new home that waits to hear what is in use. It leases nothing new, and holds calls.
 	learning
@@ -40,7 +40,7 @@ func (hs *homes) slotPoolAt(now time.Duration, k Key) *slotPool {
 // isLearning reports whether this node is the home of k, and still has to learn what is in use.
 func (hs *homes) isLearning(now time.Duration, k Key) bool {
 	pool := hs.poolAt(now, k)
-	return pool != nil && pool.base().phase == learning && hs.isHome(k)
+	return pool != nil && pool.base().phase == learning && hs.members.homeOf(k) == hs.self
 }
 
 // activate is called whenever this node uses a pool as the key's home. It reports whether the pool was inactive and its

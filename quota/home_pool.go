@@ -54,11 +54,13 @@ type deadlines struct {
 	nextInquiry    time.Duration // no other nodes are asked about the key before then
 	oldLeasesUntil time.Duration // until then, leases from the former home may be in use
 	handoversUntil time.Duration // see isMoving
+	assumedUsed    float64       // tokens that a stand-in leaves out of its pool until oldLeasesUntil: see dropAssumedUse
 }
 
 // outsideLeases are the rates or slots that nodes may be using without a valid lease from this pool.
 type outsideLeases struct {
 	silentRate  float64 // of the leases that expired without being released
+	adoptedRate float64 // leased by another home that may still be serving the key
 	healingRate float64 // leased by the other side of a partition that has just healed
 }
 

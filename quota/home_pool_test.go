@@ -206,7 +206,7 @@ func TestKeyMovesOnlyWhenItsHomeFails(t *testing.T) {
 	members := e.membership.Load()
 	homes, load := make(map[Key]peers.ID), make(map[peers.ID]int)
 	for k := range Key(10_000) {
-		homes[k] = members.homeOf(k).ID
+		homes[k] = members.reachableHome(k, 0).ID
 		load[homes[k]]++
 	}
 	for id, n := range load {
@@ -219,7 +219,7 @@ func TestKeyMovesOnlyWhenItsHomeFails(t *testing.T) {
 	e.SetMembers(0, all)
 	members = e.membership.Load()
 	for k, was := range homes {
-		if is := members.homeOf(k).ID; (is != was && was != 3) || is == 3 {
+		if is := members.reachableHome(k, 0).ID; (is != was && was != 3) || is == 3 {
 			t.Fatalf("key %d moved from %d to %d", k, was, is)
 		}
 	}

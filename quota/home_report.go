@@ -20,10 +20,7 @@ func (hs *homes) answer(
 		hs.unknownLimits++
 		return wire.Grant{}, 0, false
 	}
-	if !hs.isHome(Key(r.Key)) {
-		return wire.Grant{}, 0, false // a second home would give out the same tokens or slots again
-	}
-	mesh := hs.meshState(now)
+	mesh := hs.meshState(now, Key(r.Key))
 	if l.kind() == concurrencyLimit {
 		return hs.answerSlotReport(now, from, l, r, &mesh)
 	}
@@ -39,6 +36,12 @@ func (hs *homes) answerTokenReport(
 	r *wire.Report,
 	mesh *meshState,
 ) (g wire.Grant, recall peers.ID, ok bool) {
+	if mesh.standIn && mesh.changesInOrder {
+		return wire.Grant{}, 0, false // a second home would give out the same tokens again
+	}
+	if mesh.standIn && l.durable() {
+		return wire.Grant{}, 0, false // the sender will repeat the report to the home, and both would charge it
+	}
 	key := Key(r.Key)
 	pool := hs.poolOf(now, key, l, inheritedLease(r), mesh)
 	if pool == nil {
@@ -54,7 +57,7 @@ func (hs *homes) answerTokenReport(
 		!r.Starving &&
 		initialTokens(l, mesh.known) >= minInitialTokens
 	grantsNothing := g.Tokens < 1 && g.Rate == 0 && !g.Released
-	if keepsInitialTokens && grantsNothing {
+	if (mesh.standIn || keepsInitialTokens) && grantsNothing {
 		ok = false // the key may have tokens; without an answer, the node goes by what it last had
 	}
 	return g, recall, ok
@@ -158,6 +161,12 @@ func (pool *basePool) acceptReport(
 		}
 		pool.updateSums()
 	}
+	mayHaveOtherHome := mesh.standIn || mesh.maybePartition
+	if mayHaveOtherHome && inheritedLease(r) > 0 && !holder.leased {
+		pool.outside.edit().adoptedRate += r.Claim
+	} else if !mayHaveOtherHome && pool.outside.isSet() {
+		pool.outside.edit().adoptedRate = 0
+	}
 	return holder
 }
 
@@ -182,6 +191,9 @@ func inheritedLease(r *wire.Report) float64 {
 // adoptLease continues a lease that a former home granted. Usage up to now was charged
 // there.
 func (pool *tokenPool) adoptLease(now time.Duration, holder *leaseholder, r *wire.Report) {
+	if pool.deadlines.isSet() { // an orderly handover would not include this use
+		pool.deadlines.edit().assumedUsed -= float64(max(0, r.Count-max(holder.charged, r.Base)))
+	}
 	holder.charged = max(holder.charged, r.Count)
 	holder.tokens = 0
 	holder.rate = r.Claim

@@ -45,16 +45,32 @@ type excessUse struct {
 // the burst, and leases that nodes report are continued.
 func newTokenPool(now time.Duration, l *Limit, claim float64, mesh *meshState) *tokenPool {
 	pool := fullTokenPool(now, l)
-	if claim > 0 || !mesh.noRecentFailure {
+	if claim > 0 || mesh.standIn || !mesh.noRecentFailure {
 		pool.deadlines.edit().oldLeasesUntil = now + leaseTTL
 		// Nodes may admit their initial tokens without an answer.
 		pool.bucket.tokens = initialBurst * l.Burst / float64(mesh.known)
 		// The other home may have given out the whole burst, and may still run.
-		if mesh.liveFraction < 1 {
+		if mesh.standIn || mesh.liveFraction < 1 {
 			pool.bucket.tokens = min(pool.bucket.tokens, l.mostGuessed(mesh.known))
 		}
 	}
+	if mesh.standIn && mesh.liveFraction == 1 {
+		pool.deadlines.edit().assumedUsed = l.Burst - pool.bucket.tokens
+	}
 	return pool
+}
+
+// dropAssumedUse fills a pool that has just begun as a stand-in, when it turns out that the home has left in good order.
+// A report has then only overtaken the home's farewell, and the handover says what was really used.
+func (pool *tokenPool) dropAssumedUse(now time.Duration) {
+	d := pool.deadlines.value
+	if d == nil || d.assumedUsed <= 0 || now >= d.oldLeasesUntil {
+		return
+	}
+	pool.bucket.tokens = min(pool.bucket.tokens+d.assumedUsed, pool.capacity())
+	pool.usedUp = false
+	d.assumedUsed = 0
+	d.oldLeasesUntil = 0
 }
 
 // fullTokenPool returns a full pool without leases.
@@ -113,6 +129,7 @@ func (pool *tokenPool) rescale(now time.Duration, to *Limit, mesh *meshState) {
 	pool.bucket.tokens = kept - leased
 	pool.auditBucket.tokens = max(0, pool.auditBucket.tokens+change)
 	if pool.outside.isSet() {
+		pool.outside.edit().adoptedRate *= rate
 		pool.outside.edit().healingRate *= rate
 	}
 	if pool.split.isSet() {

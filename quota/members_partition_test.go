@@ -151,7 +151,8 @@ func TestAHandoverDuringAPartitionDoesNotRefillTheBurst(t *testing.T) {
 	}
 }
 
-func TestTheNodesKeepToTheirSharesWhileTheHomeIsCutOff(t *testing.T) {
+// The stand-in starts in debt and does not answer for a while. The next node must not stand in as well.
+func TestOnlyOneNodeStandsInForAHomeThatIsCutOff(t *testing.T) {
 	l := rate("l", 10, 100)
 	a := ask(l, "client")
 	for seed := range uint64(10) {

@@ -29,6 +29,18 @@ func receivePong(now time.Duration, p *peers.Peer, m pong) {
 	}
 }
 
+// awaitAnswer notes that a report on k was sent to another node. A stand-in does not answer while it has no tokens, so
+// pings show whether it can be reached. Otherwise a second stand-in would take over, and give out the rate again.
+func (e *Engine) awaitAnswer(now time.Duration, to *peers.Peer, k Key, members *membership) {
+	if to.OwesGrant() && to != members.homeOf(k) {
+		e.pingEvery(now, to, peers.PingInterval)
+		if now-to.HeardAt() < settleTime {
+			return
+		}
+	}
+	to.NoteReport(now)
+}
+
 // pingQuietNodes sends the pings of the watch that are due.
 func (e *Engine) pingQuietNodes(now time.Duration) {
 	for _, p := range e.peers.DuePings(now) {

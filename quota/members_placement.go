@@ -7,7 +7,13 @@ import (
 	"github.com/meshgw/meshgw/quota/peers"
 )
 
-// homeOf returns the home of k, even if it does not answer. It is never nil.
+// reachableHome returns the node to report k to: its home or, if that does not answer,
+// the next node in the order. It may be nil.
+func (members *membership) reachableHome(k Key, now time.Duration) *peers.Peer {
+	return members.highestRanked(k, func(p *peers.Peer) bool { return !p.IsAvoided(now) })
+}
+
+// homeOf returns the home of k, even if it does not answer.
 func (members *membership) homeOf(k Key) *peers.Peer {
 	return members.highestRanked(k, func(*peers.Peer) bool { return true })
 }

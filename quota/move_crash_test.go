@@ -54,7 +54,7 @@ func TestTheCrashOfAnEarlierProcessIsIgnored(t *testing.T) {
 func TestABurstIsNotRefilledWhenACrashedMajorityReturns(t *testing.T) {
 	l := rate("l", 0.5, 30)
 	a := ask(l, "acme")
-	for _, undetected := range []time.Duration{0, 5 * time.Second} {
+	for _, undetected := range []time.Duration{0, 5 * time.Second} { // in that time, the survivor becomes a stand-in
 		m := newMesh(t, 3, l)
 		survivor := m.notHome(a)
 		m.spend(m.home(a), a)

@@ -39,7 +39,7 @@ func TestAReportThatOvertakesAFarewellDoesNotEmptyTheBurst(t *testing.T) {
 
 func TestAKeyStaysUsedUpIfGossipIsFasterThanItsHandover(t *testing.T) {
 	l := rate("l", 2, 100)
-	for _, before := range []time.Duration{0, 50 * ms} { // reports in this time overtake the farewell
+	for _, before := range []time.Duration{0, 50 * ms} { // requests in this time make the next home a stand-in
 		for offset := range 2 { // one of the two remaining nodes is the new home
 			m := newMesh(t, 3, l)
 			a := ask(l, "acme")

@@ -135,7 +135,7 @@ func (hs *homes) chargeHandover(now time.Duration, pool *tokenPool, from *peers.
 		return
 	}
 	pool.noteMove(now)
-	mesh := hs.meshState(now)
+	mesh := hs.meshState(now, m.key)
 	if !mesh.noRecentFailure || mesh.liveFraction < 1 { // the key may move again as further nodes return
 		pool.followsFailure = true
 	}
@@ -158,7 +158,8 @@ func (m quotaCount) receive(now time.Duration, hs *homes, from *peers.Peer) {
 	taken := math.Round(m.missing)
 	pool := hs.tokenPoolAt(now, m.key)
 	if home := hs.members.homeOf(m.key); home == hs.self || home == from { // the sender's farewell follows
-		mesh := hs.meshState(now)
+		mesh := hs.meshState(now, m.key)
+		mesh.standIn = false
 		pool = hs.poolOf(now, m.key, m.limit, 0, &mesh)
 	}
 	if pool == nil {

@@ -145,7 +145,8 @@ func (hs *homes) inheritedRecords(now time.Duration, k Key, to *peers.Peer) (all
 // giveUp returns the handover of a rate limit's pool, and deletes the pool. The pool of a long quota stays:
 // see markHandedOver.
 func (hs *homes) giveUp(now time.Duration, k Key, pool *tokenPool) usage {
-	mesh := hs.meshState(now)
+	mesh := hs.meshState(now, k)
+	mesh.standIn = false // it was the home until now, and the pool was filled accordingly
 	pool.fillPool(now, pool.budget(&mesh))
 	handover := usage{key: k, limit: pool.limit, isPartial: pool.phase != serving}
 	if pool.limit.durable() {

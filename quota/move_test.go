@@ -116,8 +116,8 @@ func TestUsageBeyondALoweredQuotaIsKeptWhenTheHomeChanges(t *testing.T) {
 	}
 }
 
-// The home charges the requests when it answers again, so the record of a second home would count them twice.
-func TestALongQuotaIsChargedOnceIfItsHomeAnswersLate(t *testing.T) {
+// The home charges the requests when it answers again, so the record of a stand-in would count them twice.
+func TestALongQuotaHasNoStandIn(t *testing.T) {
 	l := rate("l", 5000.0/86400, 5000)
 	a := ask(l, "acme")
 	m := newMesh(t, 3, l)

@@ -109,6 +109,15 @@ func (e *entry) reportWaiters(now time.Duration) {
 	}
 }
 
+// mayUseStandIn reports whether another node can act for a home that does not answer. It would not know which slots are
+// in use. Its pool also starts with too few tokens for an expensive first request, which mayAdmitUnanswered admits.
+// For a long quota it would have no tokens, and its record would repeat what the home charges when it answers again.
+func (e *entry) mayUseStandIn(now time.Duration, members *membership) bool {
+	isFirst := !e.answered && e.admitted == 0 && !e.homeUnreachable(now)
+	isCheap := float64(e.maxCost) <= max(1, e.limit.mostGuessed(members.Known))
+	return e.limit.kind() == rateLimit && (isCheap || !isFirst)
+}
+
 // formerHomeAnswersBy returns until when the first report to a new home waits for the former home's last answer. The
 // report would otherwise repeat the tokens that this answer confirms, and both homes would charge them. The result is
 // zero if there are too few tokens to matter.
@@ -190,7 +199,7 @@ func (e *entry) makeReport(now time.Duration, homeNode *peers.Peer) wire.Report 
 // formerLease returns the rate or the slots that another node than homeNode has leased to this node. A lease that has
 // just ended counts too, because the former home still holds it back.
 func (e *entry) formerLease(now time.Duration, homeNode *peers.Peer) float64 {
-	if e.homeNode == nil || e.homeNode == homeNode || now >= e.leaseEnd()+claimTime {
+	if e.homeNode == nil || e.homeNode == homeNode || now >= e.leaseEnd()+partitionDoubt {
 		return 0
 	}
 	return float64(e.rate)

@@ -8,11 +8,12 @@ import (
 
 // These timers also determine what package peers knows of a node, so they are defined and explained there.
 const (
-	leaseTTL   = peers.LeaseTTL
-	renewAfter = peers.RenewAfter
-	settleTime = peers.SettleTime
-	minWait    = peers.MinWait
-	maxWait    = peers.MaxWait
+	leaseTTL       = peers.LeaseTTL
+	renewAfter     = peers.RenewAfter
+	settleTime     = peers.SettleTime
+	minWait        = peers.MinWait
+	maxWait        = peers.MaxWait
+	partitionDoubt = peers.PartitionDoubt
 )
 
 // The main constants of the algorithm. They were chosen by simulation: scripts/bench/quotasim
@@ -85,8 +86,6 @@ const (
 	forgetIdleKey    = 30 * time.Second // a node deletes a key that is not used for this long, and up to 10 s more
 	forgetIdleHome   = 5 * time.Second  // a home deletes a key this long after the last report, if its pool is full
 	forgetUnreported = 60 * time.Second // a node deletes an idle key this late if the home never confirmed its use
-
-	claimTime = 10 * time.Second // a node tells a new home of a lease that has ended up to this long ago
 
 	introductionTime = 50 * time.Millisecond // a node that joins hears of the other nodes within about this time
 	// A node that joins has fetched the records of the other nodes within fetchTime, even in a large mesh.

@@ -259,7 +259,7 @@ func (hs *homes) currentRecord(now time.Duration, wallTime time.Time, k Key) (r 
 	if pool == nil || (pool.limit.Monthly && !hs.needsHint(now, k, pool)) {
 		return r, false
 	}
-	mesh := hs.meshState(now)
+	mesh := hs.meshState(now, k)
 	pool.fillPool(now, pool.budget(&mesh))
 	r = Record{
 		Key:         k,
@@ -311,7 +311,7 @@ func (hs *homes) mergeRecord(now time.Duration, wallTime time.Time, r Record) bo
 	}
 	old, added := hs.records.merge(r)
 	if pool := hs.tokenPoolAt(now, r.Key); added && pool != nil {
-		mesh := hs.meshState(now)
+		mesh := hs.meshState(now, r.Key)
 		pool.fillPool(now, pool.budget(&mesh))
 		left := pool.bucket.tokens - min(taken, float64(r.Charged-old.Charged))
 		pool.bucket.tokens = max(0, left)

@@ -8,7 +8,8 @@ import (
 // refunded returns by how many tokens the records of a long quota exceed its use. A former home's last record includes
 // the reservations that were open at the time, and that home never hears of their refunds.
 func (hs *homes) refunded(now time.Duration, k Key, pool *tokenPool) int64 {
-	mesh := hs.meshState(now)
+	mesh := hs.meshState(now, k)
+	mesh.standIn = false
 	pool.fillPool(now, pool.budget(&mesh))
 	recorded := hs.records.taken(k, hs.wallClock.at(now), pool.limit)
 	return int64(max(0, math.Round(recorded-pool.taken(now))))

@@ -36,6 +36,9 @@ func (hs *homes) answerSlotReport(
 	r *wire.Report,
 	mesh *meshState,
 ) (g wire.Grant, recall peers.ID, ok bool) {
+	if mesh.standIn {
+		return g, 0, false // a second home would give out the same slots again
+	}
 	k := Key(r.Key)
 	if hs.byKey[k] == nil && hs.makeRoom(now) {
 		hs.byKey[k] = newSlotPool(now, l, inheritedLease(r), mesh)

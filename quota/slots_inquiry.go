@@ -68,7 +68,7 @@ func (e *Engine) askAboutSlots(now time.Duration, k Key, pool *slotPool) (asked 
 // askForSlots gets slots back if holders lack some, or if more slots are promised than there are. It recalls
 // spare slots first. Standing shares are only taken if the spare slots can't be enough.
 func (e *Engine) askForSlots(now time.Duration, k Key, pool *slotPool) (asked bool) {
-	mesh := e.homes.meshState(now)
+	mesh := e.homes.meshState(now, k)
 	reserve := pool.standingReserve(&mesh)
 	room := pool.budget(&mesh) - reserve + pool.sharesOutsideBudget(&mesh)
 	needed, unmet := pool.slotNeeds()

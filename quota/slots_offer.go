@@ -15,7 +15,7 @@ func (e *Engine) offerSlots(now time.Duration, k Key, members *membership) {
 	if pool == nil || pool.phase == learning || now < pool.deadlines.get().oldLeasesUntil {
 		return
 	}
-	mesh := e.homes.meshState(now)
+	mesh := e.homes.meshState(now, k)
 	for {
 		node, g := pool.nextOffer(k, &mesh, now-idlePeriods*members.period)
 		if node == 0 {

@@ -153,7 +153,8 @@ func TestALoweredLimitAppliesToATenantThatKeepsAllSlotsBusy(t *testing.T) {
 	}
 }
 
-// The node with the lease hears late that the home has left.
+// The node with the lease hears late that the home has left. Meanwhile it tells the new home, as a successor, that it
+// uses no slots.
 func TestANewHomeWaitsForANodeWithAnUnusedLease(t *testing.T) {
 	l := slots(4)
 	a := ask(l, "acme")

@@ -97,6 +97,7 @@ func (p *Peer) restart(incarnation uint32) {
 	p.silent = false
 	p.heardAt = 0
 	p.unanswered = 0
+	p.avoidUntil = 0
 	p.missedCall = false
 	p.recentCalls = nil
 }

@@ -4,6 +4,7 @@ import "time"
 
 const (
 	minUnanswered = 4  // reports or pings without an answer, after which a node is silent
+	maxUnanswered = 16 // reports without an answer, after which another node stands in for one LeaseTTL
 	maxWatched    = 16 // nodes that one home pings; a partition of a larger mesh almost certainly cuts off one of them
 )
 
@@ -15,6 +16,7 @@ type silence struct {
 	unanswered int // reports sent since its last answer
 	// unansweredSince is when the first unanswered report was sent.
 	unansweredSince time.Duration
+	avoidUntil      time.Duration // other nodes stand in for it until then
 
 	// pings counts the pings that the watch has sent since heardAt.
 	pings    int
@@ -49,7 +51,7 @@ func (p *Peer) NoteDatagram(now time.Duration) {
 // HeardAt returns when the last datagram of the peer's present process arrived, or zero.
 func (p *Peer) HeardAt() time.Duration { return p.heardAt }
 
-// NoteReport notes that a report was sent to the peer. After too many reports without an answer, the peer is silent.
+// NoteReport notes that a report was sent to the peer. After too many reports without an answer, the peer is avoided.
 func (p *Peer) NoteReport(now time.Duration) {
 	p.unanswered++
 	if p.unanswered == 1 {
@@ -57,10 +59,20 @@ func (p *Peer) NoteReport(now time.Duration) {
 	}
 	overdue := now-p.unansweredSince > RenewAfter
 	p.silent = p.silent || (overdue && p.unanswered >= minUnanswered)
+	if p.unanswered >= maxUnanswered && overdue && now > p.avoidUntil {
+		p.avoidUntil = now + LeaseTTL
+		p.unanswered = 0
+	}
 }
 
 // NoteGrant notes that the peer has answered a report.
 func (p *Peer) NoteGrant() { p.unanswered = 0 }
+
+// OwesGrant reports whether a report to the peer has no answer yet.
+func (p *Peer) OwesGrant() bool { return p.unanswered > 0 }
+
+// IsAvoided reports whether other nodes stand in for the peer, because it has not answered.
+func (p *Peer) IsAvoided(now time.Duration) bool { return now < p.avoidUntil }
 
 // TryPing reports whether the peer has not been pinged within the interval. If so, the caller must ping it.
 func (p *Peer) TryPing(now, interval time.Duration) bool {

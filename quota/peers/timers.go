@@ -14,6 +14,8 @@ const (
 	MinWait = 25 * time.Millisecond
 	// MaxWait is the longest time that a request waits for its home.
 	MaxWait = 500 * time.Millisecond
+	// PartitionDoubt is how long after a failure more nodes may fail, because a partition has begun.
+	PartitionDoubt = 10 * time.Second
 	// PingInterval is the time between two pings of a node that is quiet.
 	PingInterval = 200 * time.Millisecond
 )

@@ -155,6 +155,12 @@ func (v *View) NoRecentFailure(now time.Duration) bool {
 	return v.Known == 1 || now-v.LastFailureAt >= SettleTime
 }
 
+// MaybePartition reports whether nodes failed so recently that more may follow, as in a
+// partition.
+func (v *View) MaybePartition(now time.Duration) bool {
+	return v.LiveFraction < 1 && now-v.LastChangeAt < PartitionDoubt
+}
+
 // ChangesInOrder reports whether nodes have just joined or left, and hand over all that they know.
 func (v *View) ChangesInOrder(now time.Duration) bool {
 	// The last node still asks the node that left, unless it has just joined. It would then wait for a live node.
