@@ -134,7 +134,8 @@ type Basic struct {
 // ForwardAuth asks an external service whether to accept each request. By default, a response with a 2xx status
 // accepts the request.
 type ForwardAuth struct {
-	// The `http://` or `https://` URL of the auth service. It receives the client's headers, but not the body.
+	// The `http://` or `https://` URL of the auth service. It receives the client's headers, and with `send_body` also
+	// the body.
 	URL string `json:"url"`
 
 	// The headers to copy from the auth service's response into the request to the upstream. They replace the client's
@@ -168,6 +169,13 @@ type ForwardAuth struct {
 	// path and query are appended to `url`, and only the status 200 accepts the request.
 	// Default: `forward_auth`.
 	Protocol string `json:"protocol,omitempty"`
+
+	// Sends the request's body to the auth service, and is the size of the largest body that the route accepts. A
+	// larger body gets 413. With `protocol: forward_auth`, the service then gets a POST request. If `auth` has several
+	// methods, the route must set `satisfy`.
+	// Allowed: `1` to `64MiB`.
+	// Default: the service does not get the body.
+	SendBody *Bytes `json:"send_body,omitempty"`
 }
 
 // IsExtAuthz reports whether the auth service is asked as Envoy's filter ext_authz asks it.

@@ -59,6 +59,23 @@ func (v *validator) auth(at string, r *Route, a *Auth) {
 	}
 	if a.Forward != nil {
 		v.forward(at+".forward", a.Forward)
+		v.sendBody(at+".forward.send_body", r, a.Forward.SendBody)
+	}
+}
+
+// maxSendBody bounds what a client that is not authenticated yet can make a node hold for one request.
+const maxSendBody = 64 << 20
+
+func (v *validator) sendBody(at string, r *Route, size *Bytes) {
+	switch {
+	case size == nil:
+	case *size <= 0 || *size > maxSendBody:
+		v.errorf(at, "expected the size of the largest body, from 1 byte to 64MiB, got %d", *size)
+	case len(r.Auth) > 1 && r.Satisfy == "":
+		v.errorf(
+			at,
+			"another method of auth could accept a request whose body was not checked: set satisfy to all, or to any if you intend that",
+		)
 	}
 }
 

@@ -40,7 +40,7 @@ func (v *validator) route(r *Route) {
 	v.automaticTLS(r)
 	v.keyword("encoded_slashes", r.EncodedSlashes, "reject", "keep", "same_route")
 	v.keyword("leading_slashes", r.LeadingSlashes, "reject", "merge")
-	v.OptionalRange("buffer_body", int64(r.BufferBody), 1<<30)
+	v.OptionalRange("buffer_body", int64(valueOr(r.BufferBody, 0)), 1<<30)
 	v.keyword("upgrade", r.Upgrade, "any", "websocket", "off")
 	v.keyword("webdav_destination", r.WebDAVDestination, "endpoint", "client")
 	v.accessLog(r.AccessLog)

@@ -20,7 +20,7 @@ const (
 // needsLength reports whether the route's buffer_body applies to a request whose length is unknown. gRPC calls and
 // upgrades are never buffered, because their clients may wait for the response before they send more.
 func needsLength(x *exchange.Exchange) bool {
-	return x.Route.BufferBody > 0 &&
+	return x.Route.BufferBody != nil && *x.Route.BufferBody > 0 &&
 		x.Body != nil &&
 		!x.MayStaySilent() &&
 		x.Upgrade == nil
@@ -31,7 +31,7 @@ func needsLength(x *exchange.Exchange) bool {
 // because the endpoint might read a stream as an empty body.
 func bufferBody(x *exchange.Exchange) *problem.Error {
 	began := time.Now()
-	limit := x.Route.BufferBody
+	limit := int64(*x.Route.BufferBody)
 	if x.Route.MaxBody > 0 {
 		limit = min(limit, x.Route.MaxBody)
 	}

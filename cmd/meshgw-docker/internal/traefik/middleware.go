@@ -57,7 +57,7 @@ func (c *chain) finish(b branch) routetable.Route {
 	route.ResponseHeaders = headerOps(c.response)
 	if route.Redirect != nil {
 		route.Retries = nil
-		route.BufferBody = 0
+		route.BufferBody = nil
 	} else {
 		request := maps.Clone(c.request)
 		if b.stripped != "" {
@@ -223,7 +223,8 @@ func (c *chain) buffering(d definition, o options) error {
 	if earlier := int64(*c.route.MaxBody); limit > 0 && (earlier == 0 || limit < earlier) {
 		c.route.MaxBody = new(routetable.Bytes(limit))
 	}
-	c.route.BufferBody = routetable.Bytes(min(cmp.Or(int64(*c.route.MaxBody), max(memory, defaultBuffer)), maxBuffer))
+	size := cmp.Or(int64(*c.route.MaxBody), max(memory, defaultBuffer))
+	c.route.BufferBody = new(routetable.Bytes(min(size, maxBuffer)))
 	return cmp.Or(limitErr, memoryErr)
 }
 

@@ -39,10 +39,13 @@ const maxBufferedBody = 16 << 20
 // bufferBodies gives the Service the length of each body, as nginx does by default.
 func (t *translation) bufferBodies() {
 	isGRPC := strings.HasPrefix(strings.ToUpper(t.of.text("backend-protocol", "")), "GRPC")
-	if isGRPC || t.of.text("proxy-request-buffering", "on") == "off" {
-		return
+	switch {
+	case isGRPC:
+	case t.of.text("proxy-request-buffering", "on") == "off":
+		t.route.BufferBody = new(routetable.Bytes(0))
+	default:
+		t.route.BufferBody = new(routetable.Bytes(maxBufferedBody)) // max_body ends a larger body earlier
 	}
-	t.route.BufferBody = maxBufferedBody // max_body ends a larger body earlier
 }
 
 // limit adds a limit for each client, which all paths of the Ingress share.

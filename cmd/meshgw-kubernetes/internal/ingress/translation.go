@@ -68,7 +68,7 @@ func (t *translation) translate() {
 		r.Mirror = nil
 		r.Timeouts = nil
 		r.Retries = nil
-		r.BufferBody = 0
+		r.BufferBody = nil
 	}
 	if redirects(&r) { // nginx redirects before it checks access
 		r.Auth = t.answered().Auth
