@@ -35,6 +35,9 @@ type Call struct {
 	ETag         bool   // The response has the ETag of the route table.
 	Statuses     Statuses
 
+	// Audit says what the audit log records. A GET call needs it only if it reveals secrets or exports data.
+	Audit *Audit
+
 	Handle Handler
 }
 
@@ -100,6 +103,13 @@ type Request struct {
 
 	// DecodeOptional is like Decode, but treats a blank body as an empty object.
 	DecodeOptional func(into any) error
+
+	// DryRun keeps the request out of the audit log. It is the value of the parameter dry_run, if the call declares
+	// that. A handler sets it if the body asks for a dry run.
+	DryRun bool
+
+	// Objects are named in the audit log, like those of Audit.Objects. A handler adds the objects that its result lacks.
+	Objects []string
 }
 
 // Source returns the name of the caller's token if it has the role source, and otherwise "".

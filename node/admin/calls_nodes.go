@@ -10,12 +10,14 @@ import (
 )
 
 func (s *Server) nodeCalls() []admincalls.Call {
+	audit := admincalls.Names("node", func(n api.Node) string { return n.Name })
 	return admincalls.Group("Nodes", []admincalls.Call{
 		{
 			Pattern: "POST /v1/drain", ID: "drain", Roles: admincalls.Write,
 			Needs:  datastate.Any,
 			About:  "Take this node out of rotation.",
 			Result: api.Node{},
+			Audit:  audit,
 			Handle: s.changeNode(func() error { s.node.Drain(); return nil }),
 		},
 		{
@@ -23,6 +25,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 			Needs:  datastate.Any,
 			About:  "Put this node back into rotation.",
 			Result: api.Node{},
+			Audit:  audit,
 			Handle: s.changeNode(func() error { s.node.Undrain(); return nil }),
 		},
 		{
@@ -35,6 +38,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 				422: "A file is unreadable or invalid. Its previous content stays in use, " +
 					"except for admin tokens, client CAs and revocation lists.",
 			},
+			Audit:  audit,
 			Handle: s.changeNode(s.reload),
 		},
 		{
@@ -43,6 +47,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 			About: "Set the relative capacity of this node until it restarts.",
 			Body:  api.Weight{}, Result: api.Node{},
 			Statuses: admincalls.Statuses{422: "The weight is out of range."},
+			Audit:    audit,
 			Handle:   admincalls.WithBody(s.weight),
 		},
 		{
@@ -54,6 +59,7 @@ func (s *Server) nodeCalls() []admincalls.Call {
 				403: "The node was not started with `--allow-chaos`.",
 				422: "The offset is not a duration.",
 			},
+			Audit:  audit,
 			Handle: admincalls.WithBody(s.clock),
 		},
 	})

@@ -32,6 +32,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 				404: unknown,
 				409: ambiguous,
 			},
+			Audit:  &admincalls.Audit{When: showsSecrets},
 			Handle: s.document,
 		},
 		{
@@ -40,6 +41,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			About: "Get the current route table as `GET /v1/routes` does, and also the controllers that own its " +
 				"objects, in `owners`. Applying the response restores both.",
 			Result: routetable.Spec{},
+			Audit:  admincalls.NamesNothing(),
 			Handle: s.backup,
 		},
 		{
@@ -56,6 +58,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 				422: invalid,
 				507: admincalls.DiskFull,
 			},
+			Audit:  admincalls.NamesAll(appliedObjects),
 			Handle: s.apply,
 		},
 		{
@@ -65,6 +68,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			About: "Validate a route file without applying it.",
 			Body:  routetable.Spec{}, Result: api.Validation{},
 			Statuses: admincalls.Statuses{422: invalid},
+			Audit:    admincalls.ChangesNothing(),
 			Handle:   s.validate,
 		},
 		{
@@ -76,6 +80,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Query:  changeRules,
 			Body:   routetable.Spec{}, Result: api.RoutesCheck{},
 			Statuses: admincalls.Statuses{412: changed, 422: invalid},
+			Audit:    admincalls.ChangesNothing(),
 			Handle:   s.checkMesh,
 		},
 		s.routesWaitCall(),
@@ -99,6 +104,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 				412: changed,
 				507: admincalls.DiskFull,
 			},
+			Audit:  admincalls.NamesAll(appliedObjects),
 			Handle: s.deleteRoute,
 		},
 		{
@@ -117,6 +123,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Query:  changeRules,
 			Body:   admincalls.VersionRequest{}, OptionalBody: true, Result: api.Applied{}, ETag: true,
 			Statuses: admincalls.Statuses{404: unknown, 409: ambiguous, 412: changed, 507: admincalls.DiskFull},
+			Audit:    admincalls.NamesAll(appliedObjects),
 			Handle: func(r *request) (any, error) {
 				return s.takeBack(r, "rollback", s.routes.Rollback)
 			},
@@ -134,6 +141,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 				412: changed,
 				507: admincalls.DiskFull,
 			},
+			Audit: admincalls.NamesAll(appliedObjects),
 			Handle: func(r *request) (any, error) {
 				return s.takeBack(r, "undo", s.routes.Undo)
 			},
@@ -144,6 +152,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			About:    "Serve the changes that this node quarantined after a crash.",
 			Result:   api.RoutesStatus{},
 			Statuses: admincalls.Statuses{409: "The node has no such changes."},
+			Audit:    admincalls.NamesNothing(),
 			Handle:   s.retry,
 		},
 		{

@@ -50,6 +50,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 				),
 			},
 			Result: []api.LimitUse{},
+			Audit:  &admincalls.Audit{When: func(r *request) bool { return r.Query.Bool("show_values") }},
 			Handle: s.limits,
 		},
 		{

@@ -218,3 +218,20 @@ func (s *Server) readRouteFile(r *request) (doc []byte, done func(), err error) 
 		return nil, nil, api.NewProblem(http.StatusServiceUnavailable, "the node is busy with another large route file")
 	}
 }
+
+// appliedObjects returns the objects that a change has written or put on trial, for the audit log.
+func appliedObjects(applied api.Applied) []string {
+	if applied.Trial != nil {
+		return trialObjects(*applied.Trial)
+	}
+	return changedObjects(applied.Changes)
+}
+
+func trialObjects(trial api.Trial) []string { return changedObjects(trial.Changes) }
+
+func changedObjects(changes []api.Change) (objects []string) {
+	for _, c := range changes {
+		objects = append(objects, admincalls.Object(c.Kind, c.Name))
+	}
+	return objects
+}

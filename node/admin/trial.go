@@ -56,6 +56,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 				409: "The share would not grow, or there is no next step.",
 				422: "The share is invalid or above 50%.",
 			},
+			Audit: admincalls.NamesAll(trialObjects),
 			Handle: admincalls.WithBody(func(r *request, ask api.GrowRequest) (any, error) {
 				return s.routes.GrowTrial(ask.Share, r.Caller.Name)
 			}),
@@ -66,6 +67,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 			About:    "End the trial and give the change to all clients.",
 			Result:   api.Applied{},
 			Statuses: admincalls.Statuses{404: none},
+			Audit:    admincalls.NamesAll(appliedObjects),
 			Handle: func(r *request) (any, error) {
 				return s.routes.PromoteTrial(r.Caller.Name)
 			},
@@ -76,6 +78,7 @@ func (s *Server) trialCalls() []admincalls.Call {
 			About:    "End the trial and return all clients to the old route table.",
 			Result:   api.Trial{},
 			Statuses: admincalls.Statuses{404: none},
+			Audit:    admincalls.NamesAll(trialObjects),
 			Handle: func(r *request) (any, error) {
 				return s.routes.StopTrial(r.Caller.Name)
 			},

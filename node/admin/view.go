@@ -17,10 +17,13 @@ type routesView interface {
 // isRestricted reports whether the caller may not see secrets. Only the role write may.
 func isRestricted(r *request) bool { return r.Caller.Role != RoleWrite }
 
-// viewFor returns the view of the route table for the caller of r. The role write can choose to do without secrets. The
-// status page does so, because its screen is often shared.
+// showsSecrets reports whether r gets the route table with its secrets. The role write can choose to do without them.
+// The status page does so, because its screen is often shared.
+func showsSecrets(r *request) bool { return !isRestricted(r) && !r.Query.Bool("hide_secrets") }
+
+// viewFor returns the view of the route table for the caller of r.
 func (s *Server) viewFor(r *request) routesView {
-	if isRestricted(r) || r.Query.Bool("hide_secrets") {
+	if !showsSecrets(r) {
 		return restrictedView{s.routes}
 	}
 	return s.routes

@@ -15,6 +15,7 @@ import (
 func (a *Manager) Calls(self func() api.Node) []admincalls.Call {
 	const unknown = "The mesh has no such node."
 	name := []admincalls.Param{admincalls.Path("name", "The name of the node.")}
+	audit := admincalls.NamesPath("node", a.members.Has)
 	remote := admincalls.Statuses{
 		404: unknown,
 		409: "The node is unreachable.",
@@ -34,6 +35,7 @@ func (a *Manager) Calls(self func() api.Node) []admincalls.Call {
 			Params:   name,
 			Result:   api.Node{},
 			Statuses: remote,
+			Audit:    audit,
 			Handle:   rotate(true, false),
 		},
 		{
@@ -44,6 +46,7 @@ func (a *Manager) Calls(self func() api.Node) []admincalls.Call {
 			Params:   name,
 			Result:   api.Node{},
 			Statuses: remote,
+			Audit:    audit,
 			Handle:   rotate(true, true),
 		},
 		{
@@ -53,6 +56,7 @@ func (a *Manager) Calls(self func() api.Node) []admincalls.Call {
 			Params:   name,
 			Result:   api.Node{},
 			Statuses: remote,
+			Audit:    audit,
 			Handle:   rotate(false, false),
 		},
 	})

@@ -58,6 +58,7 @@ func (s *Source) Calls() []admincalls.Call {
 			409: "The node could not load a file of its data directory, for example because a gossip key is missing.",
 			503: "The data state of the node is not `complete`.",
 		},
+		Audit:  admincalls.NamesNothing(),
 		Handle: s.handle,
 	}})
 }

@@ -30,6 +30,7 @@ func (b *Bans) Calls(mesh confirm.Mesh) []admincalls.Call {
 				422: "The network or the duration is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit: admincalls.Names("ban", func(result api.Ban) string { return result.CIDR }),
 			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.BanRequest) (any, error) {
 				ban, err := b.Ban(ask, r.Caller.Name)
 				if err != nil {
@@ -49,6 +50,7 @@ func (b *Bans) Calls(mesh confirm.Mesh) []admincalls.Call {
 				422: "The network is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit: admincalls.Names("ban", func(result api.Ban) string { return result.CIDR }),
 			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.UnbanRequest) (any, error) {
 				ban, err := b.Unban(ask.CIDR, r.Caller.Name)
 				if err != nil {

@@ -38,6 +38,7 @@ func (a Admin) Calls() []admincalls.Call {
 				502: "The CA did not create a new account.",
 				507: admincalls.DiskFull,
 			},
+			Audit: admincalls.NamesNothing(),
 			Handle: func(r *admincalls.Request) (any, error) {
 				return a.replaceCertificates(r.Context())
 			},
@@ -55,6 +56,7 @@ func (a Admin) Calls() []admincalls.Call {
 				409: "This node gets no certificates by ACME, or a route or `--tls` lists the name.",
 				507: admincalls.DiskFull,
 			},
+			Audit: admincalls.Names("certificate", func(result api.ForgottenCertificate) string { return result.Name }),
 			Handle: admincalls.WithBody(func(_ *admincalls.Request, ask api.ForgetCertificateRequest) (any, error) {
 				return a.forgetCertificate(ask.Name)
 			}),
@@ -87,6 +89,7 @@ func (a Admin) Calls() []admincalls.Call {
 					"has no room for it.",
 				502: "The `tls_ask` URL did not answer.",
 			},
+			Audit: admincalls.Names("certificate", func(result api.CertificateStatus) string { return result.Name }),
 			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.RetryCertificateRequest) (any, error) {
 				return a.retryCertificate(r.Context(), ask.Name)
 			}),
@@ -104,6 +107,7 @@ func (a Admin) Calls() []admincalls.Call {
 				422: "A certificate or key is damaged, or there are too many. Nothing was imported.",
 				507: admincalls.DiskFull,
 			},
+			Audit: admincalls.NamesAll(importedObjects),
 			Handle: admincalls.WithBody(func(_ *admincalls.Request, ask api.ImportCertificatesRequest) (any, error) {
 				return a.importCertificates(ask.Certificates)
 			}),
@@ -216,4 +220,12 @@ func NamesIn(c *x509.Certificate) []string {
 		names = append(names, ip.String())
 	}
 	return names
+}
+
+// importedObjects returns the objects of an import, for the audit log.
+func importedObjects(imported []api.ImportedCertificate) (objects []string) {
+	for _, c := range imported {
+		objects = append(objects, admincalls.Object("certificate", c.Name))
+	}
+	return objects
 }

@@ -28,6 +28,7 @@ func (s *Sets) Calls() []admincalls.Call {
 				422: "The name, an address, the lifetime or the region is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit: admincalls.Names("endpoint-set", func(result api.EndpointSet) string { return result.Name }),
 			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.EndpointSetRequest) (any, error) {
 				return s.PutEndpointSet(ask, r.Source())
 			}),
@@ -39,6 +40,7 @@ func (s *Sets) Calls() []admincalls.Call {
 			About: "Restart the lifetime of the endpoint sets that the caller has written to this node. Sets that " +
 				"have expired stay empty.",
 			Result: api.RenewedEndpointSets{},
+			Audit:  &admincalls.Audit{OnlyFailures: true}, // a renewal changes nothing, and can be frequent
 			Handle: func(r *admincalls.Request) (any, error) {
 				return s.Renew(r.Source()), nil
 			},
@@ -50,6 +52,7 @@ func (s *Sets) Calls() []admincalls.Call {
 			About: "Remove an endpoint set from one region.",
 			Body:  api.EndpointSetRequest{}, Result: api.EndpointSet{},
 			Statuses: admincalls.Statuses{404: "The region has no such set.", 507: admincalls.DiskFull},
+			Audit:    admincalls.Names("endpoint-set", func(result api.EndpointSet) string { return result.Name }),
 			Handle:   admincalls.WithBody(s.serveRemove),
 		},
 	})

@@ -21,6 +21,7 @@ func (n *Node) Calls() []admincalls.Call {
 				422: "A field is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  admincalls.NamesNothing(),
 			Handle: admincalls.WithDecoder(n.serveInvite),
 		},
 		{
@@ -39,6 +40,7 @@ func (n *Node) Calls() []admincalls.Call {
 			About:    "Cancel all tokens that this node has issued.",
 			Result:   api.CanceledInvitations{},
 			Statuses: admincalls.Statuses{409: notEnrolled, 507: admincalls.DiskFull},
+			Audit:    admincalls.NamesNothing(),
 			Handle:   admincalls.WithDecoder(n.serveCancel),
 		},
 		{
@@ -52,7 +54,18 @@ func (n *Node) Calls() []admincalls.Call {
 				409: "A member cannot take part, and nothing was changed.",
 				503: "A node failed during the revocation. Repeat the call.",
 			},
-			Handle: admincalls.WithDecoder(n.serveRevoke),
+			Audit:  admincalls.Names("node", func(result api.Revocation) string { return result.Node }),
+			Handle: n.handleRevoke,
 		},
+	})
+}
+
+// handleRevoke is serveRevoke, and keeps a dry run out of the audit log.
+func (n *Node) handleRevoke(r *admincalls.Request) (any, error) {
+	return n.serveRevoke(r.Request, r.Caller.Name, func(into any) error {
+		err := r.Decode(into)
+		ask, ok := into.(*api.RevokeRequest)
+		r.DryRun = ok && ask.DryRun
+		return err
 	})
 }

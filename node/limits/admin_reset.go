@@ -131,6 +131,7 @@ func (a Admin) Calls() []admincalls.Call {
 				422: "The limit has no rate, or the client does not fit the limit's key.",
 				507: admincalls.DiskFull,
 			},
+			Audit: admincalls.Names("limit", func(result api.LimitReset) string { return result.Limit }),
 			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.LimitResetRequest) (any, error) {
 				return a.ResetLimit(r.Context(), ask, r.Caller.Name)
 			}),

@@ -51,6 +51,7 @@ func (f Failed) Calls() []admincalls.Call {
 				409: "The node is alive.",
 				503: "The removal may not have reached the other nodes.",
 			},
+			Audit: admincalls.NamesPath("node", f.Members.Has),
 			Handle: func(r *admincalls.Request) (any, error) {
 				return f.Remove(r.PathValue("name"))
 			},

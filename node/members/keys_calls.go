@@ -11,6 +11,7 @@ import (
 // Calls returns the rows of this part in the table of admin calls.
 func (g *Keys) Calls() []admincalls.Call {
 	const unknown = "There is no key with this fingerprint."
+	audit := admincalls.Names("gossip-key", func(c api.KeyChange) string { return c.Fingerprint })
 	return admincalls.Group("Keys and certificates", []admincalls.Call{
 		{
 			Pattern: "GET /v1/keys", ID: "listKeys", Roles: admincalls.Readers,
@@ -28,6 +29,7 @@ func (g *Keys) Calls() []admincalls.Call {
 			About: "Install a gossip key on all members. Without a fingerprint, the node creates a new key.",
 			Body:  api.KeyRequest{}, Result: api.KeyChange{},
 			Statuses: admincalls.Statuses{404: unknown, 409: "The node has no keyring, or a node is unreachable."},
+			Audit:    audit,
 			Handle:   changeKey(g.Install),
 		},
 		{
@@ -36,6 +38,7 @@ func (g *Keys) Calls() []admincalls.Call {
 			About: "Make all members encrypt with a key.",
 			Body:  api.KeyRequest{}, Result: api.KeyChange{},
 			Statuses: admincalls.Statuses{404: unknown, 409: "A node lacks the key or is unreachable."},
+			Audit:    audit,
 			Handle:   changeKey(g.Use),
 		},
 		{
@@ -44,6 +47,7 @@ func (g *Keys) Calls() []admincalls.Call {
 			About: "Remove a gossip key from all members.",
 			Body:  api.KeyRequest{}, Result: api.KeyChange{},
 			Statuses: admincalls.Statuses{404: unknown, 409: "A node still needs the key or is unreachable."},
+			Audit:    audit,
 			Handle:   changeKey(g.Remove),
 		},
 	})

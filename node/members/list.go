@@ -217,3 +217,8 @@ func limitMembers(members []Info) []limits.Member {
 	}
 	return all
 }
+
+// Has reports whether the mesh lists a member with this name, in any status.
+func (m *List) Has(name string) bool {
+	return slices.ContainsFunc(m.All(), func(info Info) bool { return info.Member.Name == name })
+}

@@ -40,6 +40,7 @@ func (a Admin) Calls() []admincalls.Call {
 				422: "The name or the size is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  admincalls.Names("secret", func(result api.Secret) string { return result.Name }),
 			Handle: a.thenWait(a.put),
 		},
 		{
@@ -54,6 +55,7 @@ func (a Admin) Calls() []admincalls.Call {
 				409: "The route table uses the secret, and `force` is not set.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  admincalls.Names("secret", func(result api.Secret) string { return result.Name }),
 			Handle: a.thenWait(a.remove),
 		},
 	})

@@ -8,8 +8,7 @@ import (
 	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
-// Calls returns the rows of this part in the table of admin calls. The tenant's name is in the path, so that
-// the audit log has it. Nothing about a key is in the path.
+// Calls returns the rows of this part in the table of admin calls. Nothing about a key is in the path.
 func (s *Store) Calls() []admincalls.Call {
 	const unknown = "There is no such stored tenant."
 	name := admincalls.Path("name", "The name of the tenant.")
@@ -22,6 +21,7 @@ func (s *Store) Calls() []admincalls.Call {
 	)
 	params := append([]admincalls.Param{name}, admincalls.WaitParams()...)
 	change := []admincalls.Param{name, wait, timeout}
+	audit := admincalls.NamesPath("tenant", s.has)
 	return admincalls.Group("Stored tenants", []admincalls.Call{
 		{
 			Pattern: "GET /v1/tenants", ID: "listTenants",
@@ -65,6 +65,7 @@ func (s *Store) Calls() []admincalls.Call {
 				422: "A name, the priority, the billing day or a quota is invalid, or a new tenant has no plan.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  audit,
 			Handle: changeTenant(s.PutTenant),
 		},
 		{
@@ -76,6 +77,7 @@ func (s *Store) Calls() []admincalls.Call {
 			Query:    admincalls.RejectUnknown,
 			Result:   api.TenantChange{},
 			Statuses: admincalls.Statuses{404: unknown, 507: admincalls.DiskFull},
+			Audit:    audit,
 			Handle:   changeTenant(withoutBody(s.SuspendTenant)),
 		},
 		{
@@ -90,6 +92,7 @@ func (s *Store) Calls() []admincalls.Call {
 				404: unknown,
 				507: admincalls.DiskFull,
 			},
+			Audit:  audit,
 			Handle: changeTenant(withoutBody(s.ResumeTenant)),
 		},
 		{
@@ -101,6 +104,7 @@ func (s *Store) Calls() []admincalls.Call {
 			Query:    admincalls.RejectUnknown,
 			Result:   api.TenantChange{},
 			Statuses: admincalls.Statuses{404: unknown, 507: admincalls.DiskFull},
+			Audit:    audit,
 			Handle:   changeTenant(withoutBody(s.RemoveTenant)),
 		},
 		{
@@ -117,6 +121,7 @@ func (s *Store) Calls() []admincalls.Call {
 				422: "The name, the expiry or the hash is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  audit,
 			Handle: changeTenant(s.CreateTenantKey),
 		},
 		{
@@ -132,6 +137,7 @@ func (s *Store) Calls() []admincalls.Call {
 				422: "The body has neither a name nor a hash, or both.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  audit,
 			Handle: changeTenant(s.RevokeTenantKey),
 		},
 		{
@@ -148,6 +154,7 @@ func (s *Store) Calls() []admincalls.Call {
 				422: "The plan is missing, or a field is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit: audit,
 			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.TenantSignUp) (api.TenantChange, error) {
 				return s.CreateTenant(r.Context(), r.PathValue("name"), ask, optionsOf(r))
 			}),
@@ -165,6 +172,7 @@ func (s *Store) Calls() []admincalls.Call {
 				422: "The expiry is missing or past, or the body has neither a name nor a hash, or both.",
 				507: admincalls.DiskFull,
 			},
+			Audit: audit,
 			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.TenantKeyExpiry) (api.TenantChange, error) {
 				return s.SetTenantKeyExpiry(r.Context(), r.PathValue("name"), ask, optionsOf(r))
 			}),
@@ -178,6 +186,7 @@ func (s *Store) Calls() []admincalls.Call {
 			Params: []admincalls.Param{after},
 			Denial: "an export has the hashes of keys, so it needs the role write or tenants",
 			Result: api.TenantBatch{},
+			Audit:  admincalls.NamesAll(s.objectsOf),
 			Handle: func(r *admincalls.Request) (any, error) {
 				return s.ExportTenants(r.Query.Text("after"))
 			},
@@ -202,11 +211,32 @@ func (s *Store) Calls() []admincalls.Call {
 				422: "A field is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit: admincalls.NamesNothing(), // the handler names the tenants
 			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.TenantBatch) (any, error) {
-				return s.ImportTenants(r.Context(), ask, optionsOf(r))
+				result, err := s.ImportTenants(r.Context(), ask, optionsOf(r))
+				r.Objects = s.objectsOf(ask)
+				return result, err
 			}),
 		},
 	})
+}
+
+func (s *Store) has(name string) bool { return s.Find(name) != nil }
+
+// objectsOf returns the stored tenants that a batch names, for the audit log.
+func (s *Store) objectsOf(batch api.TenantBatch) (objects []string) {
+	add := func(name string) {
+		if s.has(name) {
+			objects = append(objects, admincalls.Object("tenant", name))
+		}
+	}
+	for _, t := range batch.Tenants {
+		add(t.Name)
+	}
+	for _, key := range batch.Revoked {
+		add(key.Tenant)
+	}
+	return objects
 }
 
 func (s *Store) serveList(r *admincalls.Request) (any, error) {

@@ -20,6 +20,7 @@ func (c *cache) calls() []admincalls.Call {
 				422: "A field is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  admincalls.Names("route", func(result api.Purge) string { return result.Route }),
 			Handle: admincalls.WithDecoder(c.purge),
 		},
 	})

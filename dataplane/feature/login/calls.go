@@ -18,6 +18,7 @@ func (f *logins) calls() []admincalls.Call {
 				422: "The user is empty or too long, or is combined with `all`.",
 				503: "The logout is in effect, but could not be saved.",
 			},
+			Audit:  admincalls.NamesNothing(), // a node cannot know whether the user exists
 			Handle: admincalls.WithDecoder(f.logOutUser),
 		},
 	})

@@ -27,6 +27,7 @@ func (a *adminAPI) calls() []admincalls.Call {
 				422: "A field is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  admincalls.Names("host", func(result api.MaintenanceChange) string { return result.Host }),
 			Handle: admincalls.WithDecoder(a.on),
 		},
 		{
@@ -41,6 +42,7 @@ func (a *adminAPI) calls() []admincalls.Call {
 				422: "The host is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  admincalls.Names("host", func(result api.MaintenanceChange) string { return result.Host }),
 			Handle: admincalls.WithDecoder(a.off),
 		},
 	})

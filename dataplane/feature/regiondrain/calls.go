@@ -51,6 +51,7 @@ func (a *adminAPI) calls() []admincalls.Call {
 				422: "The region or the upstream is unknown, or the reason is too long.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  admincalls.NamesAll(objectsOf),
 			Handle: admincalls.WithBody(a.drain),
 		},
 		{
@@ -62,6 +63,7 @@ func (a *adminAPI) calls() []admincalls.Call {
 			Body:     api.RegionScope{},
 			Result:   api.RegionDrainChange{},
 			Statuses: admincalls.Statuses{404: "There is no such drain.", 507: admincalls.DiskFull},
+			Audit:    admincalls.NamesAll(objectsOf),
 			Handle:   admincalls.WithBody(a.undrain),
 		},
 	})
@@ -168,4 +170,13 @@ func (a *adminAPI) confirmAll(ctx context.Context, c change) (result api.RegionD
 	request, _ := json.Marshal(c) // strings and a boolean always encode
 	result.Confirmed, result.Unconfirmed = a.node.Confirm(ctx, api.WaitOptions{}, confirmService, request)
 	return result
+}
+
+// objectsOf returns the objects of a change, for the audit log.
+func objectsOf(c api.RegionDrainChange) []string {
+	objects := []string{admincalls.Object("region", c.Region)}
+	if c.Upstream != "" {
+		objects = append(objects, admincalls.Object("upstream", c.Upstream))
+	}
+	return objects
 }

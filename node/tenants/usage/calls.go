@@ -81,12 +81,18 @@ func (a Admin) tenantCalls() []admincalls.Call {
 				422: "The limit has no rate.",
 				507: admincalls.DiskFull,
 			},
+			Audit: a.auditTenant(),
 			Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.TenantQuotaReset) (api.LimitReset, error) {
 				return a.resetTenantQuota(r.Context(), r.PathValue("name"), ask.Limit, r.Caller.Name)
 			}),
 		},
 		a.extraCall(),
 	})
+}
+
+// auditTenant has the audit log name the tenant in the path.
+func (a Admin) auditTenant() *admincalls.Audit {
+	return admincalls.NamesPath("tenant", func(name string) bool { return a.Limits.FindTenant(name) != nil })
 }
 
 func (a Admin) listTenantUsage(r *admincalls.Request) (any, error) {

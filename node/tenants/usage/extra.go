@@ -31,6 +31,7 @@ func (a Admin) extraCall() admincalls.Call {
 			422: "The amount is missing or out of range, or the limit is not a monthly quota of the whole mesh.",
 			507: admincalls.DiskFull,
 		},
+		Audit: a.auditTenant(),
 		Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.TenantExtra) (api.TenantQuota, error) {
 			return a.setTenantExtra(r.PathValue("name"), ask, r.Caller.Name)
 		}),

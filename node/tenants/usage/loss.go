@@ -33,6 +33,7 @@ func (a Admin) lossCalls() []admincalls.Call {
 		Query: admincalls.Strict,
 		Body:  api.LossRequest{}, Result: api.AcceptedLoss{},
 		Statuses: admincalls.Statuses{404: "The mesh does not keep that month.", 507: admincalls.DiskFull},
+		Audit:    admincalls.NamesAll(lossObjects),
 		Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.LossRequest) (api.AcceptedLoss, error) {
 			accept := a.acceptFiles
 			if ask.Month != "" {
@@ -47,6 +48,17 @@ func (a Admin) lossCalls() []admincalls.Call {
 			return accepted, err
 		}),
 	}})
+}
+
+// lossObjects returns the objects of an accepted loss, for the audit log.
+func lossObjects(loss api.AcceptedLoss) (objects []string) {
+	for _, month := range loss.Months {
+		objects = append(objects, admincalls.Object("month", month))
+	}
+	for _, file := range loss.Files {
+		objects = append(objects, admincalls.Object("file", file))
+	}
+	return objects
 }
 
 // acceptFiles writes the notes first, so that no statement becomes complete without its note.
