@@ -34,6 +34,9 @@ func keySource(jwks string, p loginspec.Provider) *source {
 // identity distinguishes sources that have the same location. Keys that one CA has vouched for must not reach a route
 // that trusts another CA.
 func (s *source) identity() string {
+	if s.isIssuer() {
+		return fmt.Sprintf("admin %q", s.issuer)
+	}
 	if s.provider == (loginspec.Provider{}) {
 		return s.location
 	}
@@ -43,11 +46,11 @@ func (s *source) identity() string {
 // fetchKeys returns the key set of a source that is a URL.
 func (s *Store) fetchKeys(ctx context.Context, from *source) ([]byte, error) {
 	fetch := s.fetch
-	if from.provider.CA != "" {
-		roots, err := LoadCA(from.provider.CA, s.secrets)
-		if err != nil {
-			return nil, err
-		}
+	roots, err := from.roots(s.secrets)
+	if err != nil {
+		return nil, err
+	}
+	if roots != nil {
 		fetch = newFetcher(s.blocked).trusting(roots).fetch
 	}
 	data, err := fetch(ctx, from.location)
@@ -65,6 +68,17 @@ func (s *Store) fetchKeys(ctx context.Context, from *source) ([]byte, error) {
 		return nil, err
 	}
 	return fetch(ctx, document.JWKS)
+}
+
+// roots returns the CAs that verify the provider, or nil for the system's CAs.
+func (s *source) roots(secrets files.Secrets) (*x509.CertPool, error) {
+	switch {
+	case s.issuer.CA != "":
+		return pemfile.Pool("the rule's CA", func(string) ([]byte, error) { return []byte(s.issuer.CA), nil })
+	case s.provider.CA != "":
+		return LoadCA(s.provider.CA, secrets)
+	}
+	return nil, nil
 }
 
 // LoadCA reads the certificates that verify a provider from a file or a secret of the mesh.

@@ -31,6 +31,7 @@ const (
 type source struct {
 	location string
 	provider loginspec.Provider // how a URL is reached; if it has an issuer, location is its discovery document
+	issuer   Issuer             // zero unless the keys are for the admin API
 	keys     *auth.Keys
 	users    *auth.Users
 	isShared bool // keys has a shared secret, which never comes from a URL

@@ -144,10 +144,15 @@ func (s *Store) Retain(tables ...*routetable.Table) {
 			}
 		}
 	}
+	s.drop(func(known *source) bool { return !known.isIssuer() && !used[known.name()] })
+}
+
+// drop removes sources, with their copies on disk.
+func (s *Store) drop(isUnused func(*source) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, source := range s.sources {
-		if used[name] {
+		if !isUnused(source) {
 			continue
 		}
 		delete(s.sources, name)
