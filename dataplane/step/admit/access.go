@@ -24,6 +24,7 @@ type Access struct {
 	PlanHasRegions func(plan string) bool // see dataplane.Config.PlanHasRegions
 
 	forwarder atomic.Pointer[Forwarder]
+	machine   machineAddrs
 }
 
 // CheckAddress rejects banned clients, and those that the access lists of the table exclude, before
@@ -35,8 +36,7 @@ func (a *Access) CheckAddress(x *exchange.Exchange) bool {
 	if !x.Table.Compiled.Access().Admits(x.Client) {
 		return denyAddress(x, a.Denied.Access)
 	}
-	// Only the route shows whether a call of the rate limit service is Envoy's, so checkRequest checks such calls.
-	if x.FieldIDs.Has(message.XForwardedFor) && !x.IsForRateLimitService() && !a.admitsForwarded(x, tableAdmits) {
+	if x.FieldIDs.Has(message.XForwardedFor) && !a.admitsForwarded(x, tableAdmits) {
 		return denyAddress(x, a.Denied.Access)
 	}
 	return true

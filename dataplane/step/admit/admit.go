@@ -42,12 +42,10 @@ func (a *Access) checkRequest(x *exchange.Exchange) bool {
 	r := x.Route
 	tenantFromHeader(x)
 	mayBeEnvoy := r.RateLimits && x.IsForRateLimitService()
-	isForwarded := x.FieldIDs.Has(message.XForwardedFor) && !mayBeEnvoy // Envoy puts its own machine's address there
+	isForwarded := x.FieldIDs.Has(message.XForwardedFor)
 	switch {
 	case !mayBeEnvoy && !a.Load.HasCapacity(x):
 		return false
-	case isForwarded && x.GRPC && !a.admitsForwarded(x, tableAdmits):
-		return denyAddress(x, a.Denied.Access)
 	case r.Unservable != "":
 		return x.Result.Reject(problem.Error{Code: problem.NoHealthyUpstream, Detail: r.Unservable})
 	case !r.AdmitsAddress(x.Client), isForwarded && !a.admitsForwarded(x, routeAdmits):

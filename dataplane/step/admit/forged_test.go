@@ -2,6 +2,7 @@ package admit_test
 
 import (
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -44,33 +45,71 @@ routes:
 	}
 }
 
-// Envoy lets all requests pass if its calls are refused.
-func TestAnEnvoyOnAMachineWithAPublicAddressReachesTheRateLimitService(t *testing.T) {
-	t.Parallel()
-	gateway := proxytest.Start(t, proxytest.Config{Routes: `
-access: [{name: inside, allow: [127.0.0.0/8]}]
-routes:
-  - {name: open, hosts: [open.test], respond: {status: 200}}
-  - {name: envoys, hosts: [envoys.test], allow: [127.0.0.0/8], rate_limits: true}
-  - {name: distant, hosts: [distant.test], allow: [203.0.113.0/24], rate_limits: true}
-  - {name: other, hosts: [other.test], allow: [127.0.0.0/8], respond: {status: 200}}`})
+// startRateLimitService returns a function that reports whether an address list refuses a call.
+func startRateLimitService(t *testing.T, routes string) func(host, forwardedFor string) bool {
+	t.Helper()
+	gateway := proxytest.Start(t, proxytest.Config{Routes: routes})
 	transport := &http.Transport{Protocols: new(http.Protocols)}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	t.Cleanup(transport.CloseIdleConnections)
 	gateway.Client = &http.Client{Transport: transport}
-	const permissionDenied = "7"
-	for host, wantsDenial := range map[string]bool{
-		"envoys.test": false, "distant.test": true, "other.test": true, "open.test": true,
-	} {
+	return func(host, forwardedFor string) bool {
+		t.Helper()
 		request := gateway.NewRequest(http.MethodPost, routetable.RateLimitMethod, http.NoBody,
-			"Content-Type: application/grpc", "X-Forwarded-For: 203.0.113.9")
+			"Content-Type: application/grpc", "X-Envoy-Internal: true", "X-Forwarded-For: "+forwardedFor)
 		request.Host = host
 		got, err := gateway.Do(request)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if status := got.Header.Get("Grpc-Status"); (status == permissionDenied) != wantsDenial {
-			t.Errorf("%s: got %d with the gRPC status %q", host, got.Status, status)
+		const permissionDenied = "7"
+		return got.Header.Get("Grpc-Status") == permissionDenied
+	}
+}
+
+func TestStrangersBehindAnUntrustedLoadBalancerCannotCallTheRateLimitService(t *testing.T) {
+	t.Parallel()
+	isRefused := startRateLimitService(t, `
+access: [{name: all, deny: [198.51.100.0/24]}]
+routes:
+  - {name: envoys, hosts: [envoys.test], allow: [127.0.0.0/8, 203.0.113.7/32], rate_limits: true}
+  - {name: wide, hosts: [wide.test], allow: [127.0.0.0/8, 198.51.0.0/16], rate_limits: true}`)
+	for _, c := range []struct {
+		host, forwardedFor string
+		want               bool
+	}{
+		{"envoys.test", "10.0.0.1", false},
+		{"envoys.test", "203.0.113.7", false},
+		{"envoys.test", "203.0.113.9", true},
+		{"envoys.test", "203.0.113.7, 203.0.113.9", true},
+		{"wide.test", "198.51.0.1", false},
+		{"wide.test", "198.51.100.1", true},
+	} {
+		if got := isRefused(c.host, c.forwardedFor); got != c.want {
+			t.Errorf("%s for %s: refused is %v, want %v", c.host, c.forwardedFor, got, c.want)
+		}
+	}
+}
+
+// Envoy lets all requests pass if its calls are refused.
+func TestAnEnvoyOnTheMachineOfANodeReachesTheRateLimitService(t *testing.T) {
+	t.Parallel()
+	isRefused := startRateLimitService(t, `
+access: [{name: inside, allow: [127.0.0.0/8]}]
+routes:
+  - {name: envoys, hosts: [envoys.test], allow: [127.0.0.0/8], rate_limits: true}
+  - {name: distant, hosts: [distant.test], allow: [203.0.113.0/24], rate_limits: true}`)
+	addrs, err := net.InterfaceAddrs()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, addr := range addrs {
+		own := addr.(*net.IPNet).IP.String()
+		if isRefused("envoys.test", own) {
+			t.Errorf("a call for %s is refused", own)
+		}
+		if !isRefused("envoys.test", own+", 203.0.113.9") || !isRefused("distant.test", own) {
+			t.Errorf("naming %s admits a stranger", own)
 		}
 	}
 }

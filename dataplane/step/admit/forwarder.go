@@ -1,8 +1,10 @@
 package admit
 
 import (
+	"net"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
@@ -31,11 +33,45 @@ func (a *Access) admitsForwarded(x *exchange.Exchange, admits func(*exchange.Exc
 	if x.Trusted || x.Link || isPublic(x.Peer) {
 		return true
 	}
-	if origin := lastPublicAddr(x.Fields); !origin.IsValid() || admits(x, origin) {
+	origin := lastPublicAddr(x.Fields)
+	if !origin.IsValid() || admits(x, origin) || a.isLocalEnvoy(x, origin) {
 		return true
 	}
 	a.forwarder.Store(&Forwarder{Peer: x.Peer, At: x.Start})
 	return false
+}
+
+// isLocalEnvoy reports whether a call of the rate limit service comes from this machine, and names this machine as its
+// origin. Envoy puts an address of its machine into X-Forwarded-For, also if it connects to a loopback address. The call
+// of an Envoy on another machine cannot be distinguished from a stranger's call through a load balancer.
+func (a *Access) isLocalEnvoy(x *exchange.Exchange, origin netip.Addr) bool {
+	return x.IsForRateLimitService() && a.machine.has(origin, x.Start) && a.machine.has(x.Peer, x.Start)
+}
+
+// machineAddrsLifetime keeps requests from asking the kernel for its addresses, which takes longer than a request.
+const machineAddrsLifetime = 10 * time.Second
+
+// machineAddrs caches the addresses of this machine. It is safe for concurrent use.
+type machineAddrs struct {
+	mu     sync.Mutex
+	addrs  []net.Addr
+	readAt time.Time
+}
+
+func (m *machineAddrs) has(ip netip.Addr, now time.Time) bool {
+	if ip.IsLoopback() {
+		return true
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if now.Sub(m.readAt) > machineAddrsLifetime {
+		m.addrs, _ = net.InterfaceAddrs() // after an error, only loopback addresses are recognized
+		m.readAt = now
+	}
+	return slices.ContainsFunc(m.addrs, func(addr net.Addr) bool {
+		own, ok := addr.(*net.IPNet)
+		return ok && own.IP.Equal(ip.AsSlice())
+	})
 }
 
 func tableAdmits(x *exchange.Exchange, ip netip.Addr) bool {
