@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -13,8 +14,13 @@ import (
 // longestHold is how long after the start the requests of shared limits may wait for the node to know its peers.
 const longestHold = 5 * time.Second
 
-// serve runs the node until ctx ends or the node leaves the mesh. It then stops the data plane, the limiter and the
-// mesh in this order, and last the admin port and the loops of the parts.
+// handOverTimeout limits how long a stopping node tries to give its last changes to another node. It is enough for
+// several attempts across an ocean, and fits into the 60 seconds that the systemd unit allows for a stop.
+const handOverTimeout = 5 * time.Second
+
+// serve runs the node until ctx ends or the node leaves the mesh. It then stops the data plane, the limiter, the admin
+// port and the loops of the parts. Only these can make changes, so the hand-over that follows includes every change
+// that the node has acknowledged. The mesh stops last.
 func (n *Node) serve(ctx context.Context) error {
 	group, inner := errgroup.WithContext(context.WithoutCancel(ctx))
 	n.releaseRequests = n.limiter.HoldRequests(longestHold)
@@ -28,40 +34,41 @@ func (n *Node) serve(ctx context.Context) error {
 		n.limiter.Run(ctx)
 		return nil
 	})
+	var isOrderly atomic.Bool // false after an error: a node with another node's identity must not send its states
 	mesh := startTask(inner, group, func(ctx context.Context) error {
 		err := n.mesh.Run(ctx)
 		if errors.Is(err, gossip.ErrLeft) { // Serf has stopped before the departure was complete
+			isOrderly.Store(true)
 			n.drainAfterLeaving(ctx)
 		}
 		return err
 	})
 	rest, endRest := context.WithCancel(inner)
 	defer endRest()
-	group.Go(func() error { return n.admin.serve(rest, n) })
-	group.Go(func() error { return n.startup.Run(rest) })
-	if n.observability.Spans != nil {
-		group.Go(func() error { return n.observability.Spans.Run(rest) })
-	}
-	for _, p := range n.parts {
-		if p.Run != nil {
-			group.Go(func() error { p.Run(rest); return nil })
-		}
-	}
+	loops := n.startLoops(rest, group)
 	group.Go(func() error {
-		defer endRest()
 		select {
 		case <-ctx.Done():
 			n.availability.DrainForStop(inner)
 			n.limiter.Retire()
 			// Leaving takes seconds, in which clients must still be accepted. So it comes before the data plane stops.
 			n.mesh.Leave()
+			isOrderly.Store(inner.Err() == nil)
 		case <-n.mesh.LeftByCommand():
 			n.drainAfterLeaving(inner)
+			isOrderly.Store(true)
 		case <-mesh.done:
 		case <-inner.Done():
 		}
 		plane.stop()
 		limiter.stop() // before the mesh, so that leases can be given back
+		endRest()
+		for _, loop := range loops {
+			loop.stop()
+		}
+		if isOrderly.Load() {
+			n.handOver(context.WithoutCancel(ctx))
+		}
 		mesh.stop()
 		return nil
 	})
@@ -84,6 +91,35 @@ func (n *Node) serve(ctx context.Context) error {
 		err = nil
 	}
 	return err
+}
+
+// startLoops starts the admin port, the startup and the loops of the parts. They run until ctx ends.
+func (n *Node) startLoops(ctx context.Context, group *errgroup.Group) []task {
+	loops := []task{
+		startTask(ctx, group, func(ctx context.Context) error { return n.admin.serve(ctx, n) }),
+		startTask(ctx, group, n.startup.Run),
+	}
+	if n.observability.Spans != nil {
+		// Exporting the last spans makes no change, so the hand-over need not wait for a slow collector.
+		group.Go(func() error { return n.observability.Spans.Run(ctx) })
+	}
+	for _, p := range n.parts {
+		if p.Run != nil {
+			loops = append(loops, startTask(ctx, group, func(ctx context.Context) error { p.Run(ctx); return nil }))
+		}
+	}
+	return loops
+}
+
+// handOver gives another node the changes that gossip has not delivered yet.
+func (n *Node) handOver(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
+	defer cancel()
+	if missed := n.mesh.HandOver(ctx); len(missed) > 0 {
+		n.self.Log.Warn().
+			Strs("states", missed).
+			Msg("no other node has confirmed this node's last changes: keep its data directory until it has rejoined the mesh")
+	}
 }
 
 func (n *Node) drainAfterLeaving(ctx context.Context) {
