@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/socket"
 	"github.com/meshgw/meshgw/dataplane/tcpproxy"
@@ -45,6 +46,7 @@ type clientConn struct {
 	// body. Zero means that it is not waiting.
 	waitingSince atomic.Int64
 	progress     sendProgress
+	intake       budget.Intake                  // like progress, guarded by evictor.mu
 	h2           atomic.Pointer[h2Conn]         // nil = HTTP/1.1
 	webSocket    atomic.Pointer[webSocket]      // nil = the connection is no WebSocket
 	relay        atomic.Pointer[tcpproxy.Relay] // nil unless a relay has taken the connection over

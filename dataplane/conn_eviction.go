@@ -206,7 +206,7 @@ func (c *clientConn) idleSince() int64 {
 }
 
 // slowSince returns since when the node has waited for the client: for a head, for a body, or to
-// accept a response. As a moment; 0 if it does not wait.
+// accept a response. As a moment; 0 if it does not wait. The time in which the client is steady does not count.
 func (c *clientConn) slowSince(now time.Time) int64 {
 	state := c.state.Load()
 	since := c.waitingSince.Load()
@@ -214,18 +214,35 @@ func (c *clientConn) slowSince(now time.Time) int64 {
 	case state == connClosed:
 		return 0
 	case since == 0 && state == connActive, state == connLingering && c.isReceiving():
-		return c.progress.stalledSince(socket.Unwrap(c.Conn), now)
+		return c.stalledSince(now)
 	case since != 0 && socket.HasUnread(socket.Raw(socket.Unwrap(c.Conn))): // this node has not read it yet
 		return 0
 	}
-	return c.waitingSince.Load() // load it again, since the node may have read the request meanwhile
+	since = c.waitingSince.Load() // load it again, since the node may have read the request meanwhile
+	return c.afterSteady(since, now)
+}
+
+// stalledSince returns since when the client has been neither steady nor accepting any of its response, as a moment.
+// It is 0 if the client has everything.
+func (c *clientConn) stalledSince(now time.Time) int64 {
+	return c.afterSteady(c.progress.stalledSince(socket.Unwrap(c.Conn), now), now)
+}
+
+// afterSteady postpones the moment since which the node has waited for the client to when the client stops being
+// steady. That may be in the future. Every eviction of a TCP connection as slow or stalled is decided by its result.
+func (c *clientConn) afterSteady(since int64, now time.Time) int64 {
+	if since == 0 || now.Sub(timeOf(since)) < slowAfter {
+		return since // the client is not slow yet, so the kernel need not be asked
+	}
+	taken, ago := socket.Taken(socket.Raw(socket.Unwrap(c.Conn)))
+	return max(since, int64(c.intake.SteadyUntil(taken, time.Duration(moment(now))-ago)))
 }
 
 // closeUnused closes the connection if no request is in progress, also in HTTP/2, and reports
-// whether it did. A client that is still receiving a response is closed only if it accepts none of it.
+// whether it did. A client that is still receiving a response is closed only if it has stalled.
 func (c *clientConn) closeUnused(now time.Time) bool {
 	if c.isReceiving() {
-		stalled := c.progress.stalledSince(socket.Unwrap(c.Conn), now)
+		stalled := c.stalledSince(now)
 		if stalled == 0 || now.Sub(timeOf(stalled)) < slowAfter {
 			return false
 		}

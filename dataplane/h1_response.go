@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/step/forward"
@@ -60,11 +61,13 @@ func (f *downstreamH1) Send(x *exchange.Exchange, r *exchange.Response) {
 	var err error
 	switch {
 	case r.Stream != nil:
-		f.conn.limitUnsent()
 		if b, err = f.sendBody(b, r); untilClose && err == nil {
 			f.conn.resetOnClose(false)
 		}
 	case !x.IsHead() && message.HasBody(r.Status):
+		if len(r.Body) > budget.SmallSize {
+			f.conn.prepareWrite(x, r.Length)
+		}
 		b, err = f.conn.sendParts(b, r.Body, nil)
 	default:
 		err = f.conn.send(b)
@@ -154,6 +157,7 @@ func (f *downstreamH1) sendStream(head []byte, r *exchange.Response) ([]byte, er
 			b = append(append(b, piece...), tail...) // more is ready: write it together
 			continue
 		}
+		f.conn.prepareWrite(&f.x, r.Length)
 		if b, err = f.sendPiece(b, piece, tail, r.Stream); err != nil {
 			return b, err
 		}

@@ -33,6 +33,7 @@ func (f *downstreamH1) sendFile(
 		if err := f.conn.extendWrite(); err != nil {
 			return head, err
 		}
+		f.conn.prepareWrite(&f.x, r.Length)
 		n, err := conn.SendFile(file, offset+sent, r.Length-sent)
 		switch {
 		case errors.Is(err, errors.ErrUnsupported) && sent == 0:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/protocol/grpc"
 	"github.com/meshgw/meshgw/dataplane/protocol/http2"
@@ -50,9 +51,11 @@ func (f *downstreamH2) Send(x *exchange.Exchange, r *exchange.Response) {
 	switch {
 	case err != nil:
 	case r.Stream != nil:
-		f.conn.client.limitUnsent()
 		err = f.sendStream(r)
 	case len(body) > 0:
+		if len(body) > budget.SmallSize {
+			f.conn.client.prepareWrite(x, r.Length)
+		}
 		err = f.stream.WriteLast(body)
 	}
 	// The client has the error response; RFC 9113, section 8.1.1, also requires a stream error.
@@ -109,6 +112,7 @@ func (f *downstreamH2) sendStream(r *exchange.Response) error {
 			return &exchange.IncompleteError{Kind: exchange.IncompleteOutcome(err), Err: err}
 		}
 		f.x.Result.BytesOut += int64(len(piece))
+		f.conn.client.prepareWrite(&f.x, r.Length)
 		boost(&f.x, r.Stream, f.conn.client.Conn)
 		if f.x.GRPC {
 			var held []byte

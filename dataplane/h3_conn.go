@@ -153,10 +153,11 @@ func (h *h3Conn) reset() { h.conn.Abort() }
 
 func (h *h3Conn) idleSince() int64 { return momentOrZero(h.conn.IdleSince()) }
 
-// closeUnused spares a connection that was in use within slowAfter, because QUIC does not say whether its client is still receiving.
+// closeUnused spares a connection that was in use within slowAfter or whose client is steady, because QUIC does not say
+// whether the client is still receiving.
 func (h *h3Conn) closeUnused(now time.Time) bool {
 	since := h.conn.IdleSince()
-	if since.IsZero() || now.Sub(since) < slowAfter {
+	if since.IsZero() || now.Sub(since) < slowAfter || h.conn.IsSteady(now) {
 		return false
 	}
 	h.port.server.spawn(h.conn.Evict)

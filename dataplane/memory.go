@@ -6,7 +6,6 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/exchange"
-	"github.com/meshgw/meshgw/dataplane/socket"
 	"github.com/meshgw/meshgw/dataplane/upstream"
 )
 
@@ -33,7 +32,6 @@ const (
 const (
 	reclaimEvery = 100 * time.Millisecond
 	tightIdle    = 500 * time.Millisecond // how long a connection to an endpoint may be idle while memory is tight
-	tightUnsent  = 64 << 10               // bytes of a response that may wait in the kernel while memory is tight
 
 	// linkSlowAfter replaces slowAfter for a whole HTTP/2 connection from another gateway. Lost packets or a busy
 	// gateway can stall it for seconds, and closing it fails the requests of many clients.
@@ -88,11 +86,23 @@ func (c *clientConn) refundAdvance() {
 	}
 }
 
-// limitUnsent makes the kernel buffer little of a large response while memory is tight. The limit lasts until the
-// connection finds that its client's speed has changed.
+// limitUnsent makes the kernel buffer little for the client while memory is tight. The limit lasts until the
+// connection judges its client's speed again.
 func (c *clientConn) limitUnsent() {
 	if c.server.load.Memory.IsTight() {
-		socket.LimitUnsent(socket.Raw(socket.Unwrap(c.Conn)), tightUnsent)
+		c.tcp.Restrict()
+	}
+}
+
+// prepareWrite is called before each write of a body that may be large. It keeps the downloads that have begun from
+// taking more memory once that is tight. length is that of the whole body, and negative if it is unknown.
+func (c *clientConn) prepareWrite(x *exchange.Exchange, length int64) {
+	c.limitUnsent()
+	switch {
+	case length > budget.DownloadSize:
+		c.tcp.ExpectDownload()
+	case length < 0 && x.Result.BytesOut > 2*budget.SmallSize: // it has turned out to be large
+		x.Memory.PayForSockets(length)
 	}
 }
 
@@ -163,7 +173,7 @@ func (c *clientConn) holdsMemorySince(now time.Time) int64 {
 			return moment(stalled)
 		}
 	case c.state.Load() > 0 && c.waitingSince.Load() == 0 && !c.isParkedNow.Load():
-		return c.progress.stalledSince(socket.Unwrap(c.Conn), now)
+		return c.stalledSince(now)
 	}
 	return since
 }

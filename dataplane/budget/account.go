@@ -12,6 +12,9 @@ type Account struct {
 	budget *Budget
 	held   atomic.Int64
 
+	advance    int64         // see PayForSockets
+	advancedTo *atomic.Int64 // the sum that includes advance; nil if none was paid
+
 	// Surplus means that the client has many other requests in flight, so this request is admitted like a
 	// large request. It is set before the request begins.
 	Surplus bool
@@ -39,6 +42,7 @@ func (a *Account) Add(n int64) {
 
 // Close gives everything back.
 func (a *Account) Close() {
+	a.refundAdvance()
 	if a.held.Load() != 0 {
 		a.budget.Add(-a.held.Swap(0))
 	}

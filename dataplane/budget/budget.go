@@ -4,9 +4,9 @@
 // As the budget fills, a node takes these steps in order:
 //
 //  1. It does without optional memory, such as compressors, large buffers and idle connections to endpoints.
-//  2. It disconnects slow clients.
-//  3. It rejects requests that need more than the basic cost, lowest priority first. A response first waits for
-//     slow clients to give way.
+//  2. It disconnects slow clients, but never a client that downloads steadily (see Intake).
+//  3. It rejects requests that need more than the basic cost, lowest priority first. Downloads are rejected before
+//     smaller responses. A response first waits for slow clients to give way.
 //  4. It delays new connections and HTTP/2 streams, so that they do not take the room of the clients that it serves.
 //  5. It rejects all requests, lowest priority first, unless slow clients give way while a request waits.
 //  6. It accepts no connections and no HTTP/2 streams.
@@ -55,6 +55,7 @@ type Budget struct {
 	requestCost int64
 	held        atomic.Int64
 	speculative atomic.Int64 // the part of held that TakeSpeculative has counted
+	advances    advances
 	responses   responseWaits
 	waits
 }

@@ -43,7 +43,10 @@ type Meter struct {
 }
 
 // NewMeter returns a Meter for b, whose node may use nodeLimit bytes in all.
-func NewMeter(b *Budget, nodeLimit int64) *Meter { return &Meter{budget: b, nodeLimit: nodeLimit} }
+func NewMeter(b *Budget, nodeLimit int64) *Meter {
+	b.advances.age()
+	return &Meter{budget: b, nodeLimit: nodeLimit}
+}
 
 // NodeLimit returns how many bytes the node may use in all.
 func (m *Meter) NodeLimit() int64 { return m.nodeLimit }
@@ -66,7 +69,10 @@ func (m *Meter) ObserveNewTable(h Heap) {
 }
 
 // ObserveSockets brings the budget up to date with the bytes that the kernel holds for the node's sockets.
-func (m *Meter) ObserveSockets(bytes int64) { m.budget.sockets.Store(bytes) }
+func (m *Meter) ObserveSockets(bytes int64) {
+	m.budget.sockets.Store(bytes)
+	m.budget.advances.age()
+}
 
 // MayBeTooLow reports whether so much was allocated since the last collection that the node could miss its limit.
 // Only a collection shows how much of it is still in use, and the runtime may wait with that until the limit is reached.

@@ -61,3 +61,55 @@ func TestWaitingDownloadsAndStreamsGiveWayToPages(t *testing.T) {
 		})
 	}
 }
+
+func TestLargerResponsesAreRefusedFirst(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name             string
+		length, buffered int64
+		upTo             int64 // percent of the budget
+	}{
+		{"a download", 100 << 20, 0, 70},
+		{"a download without a length", -1, 90 << 10, 70},
+		{"a video segment", 1 << 20, 0, 75},
+		{"a page", 20_000, 20_000, 80},
+		{"an event stream", -1, 100, 80},
+	} {
+		for _, used := range []int64{tt.upTo - 1, tt.upTo + 1} {
+			b := budget.New(100<<20, new(atomic.Int64), 8<<10)
+			b.Add(used << 20)
+			var a budget.Account
+			a.Open(b)
+			r := budget.Response{Cost: 16 << 10, Priority: failover.Normal, Length: tt.length, Buffered: func() int64 { return tt.buffered }}
+			if got := a.TakeAsArrived(r); got != (used < tt.upTo) {
+				t.Errorf("%s at %d %%: admitted is %t", tt.name, used, got)
+			}
+		}
+	}
+}
+
+func TestABurstOfDownloadsLeavesRoomForPagesBeforeItsSocketsAreMeasured(t *testing.T) {
+	t.Parallel()
+	const limit, socketsOfOne = 100 << 20, 300 << 10
+	b := budget.New(limit, new(atomic.Int64), 8<<10)
+	meter := budget.NewMeter(b, 2*limit)
+	take := func(length int64) bool {
+		a := new(budget.Account)
+		a.Open(b)
+		return a.TakeForResponse(16<<10, length, failover.Normal)
+	}
+	var begun int64
+	for begun < 5000 && take(1<<30) {
+		begun++
+	}
+	for range 2 {
+		meter.ObserveSockets(begun * socketsOfOne)
+		if !take(20_000) {
+			t.Fatalf("a page is refused after %d downloads", begun)
+		}
+	}
+	meter.ObserveSockets(0)
+	if !take(1 << 30) {
+		t.Error("a download is refused although the sockets are empty")
+	}
+}

@@ -18,7 +18,7 @@ func Reserve(x *exchange.Exchange, n int) bool {
 // ReserveResponse is like Reserve for a response whose body has the given length. If the bytes do not fit, it waits for
 // up to three seconds while the node disconnects slow clients. Only the request's own goroutine may call it.
 func ReserveResponse(x *exchange.Exchange, n int, length int64) bool {
-	return x.ReserveResponse(garbageFactor*int64(n), length)
+	return x.ReserveResponse(garbageFactor*int64(n), length, nil)
 }
 
 // Release gives n reserved bytes back before the request ends.

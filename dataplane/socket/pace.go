@@ -14,7 +14,8 @@ import (
 type peerSpeed int32
 
 const (
-	untried peerSpeed = iota
+	untried  peerSpeed = iota
+	crawling           // slower than crawlRate, or restricted; see Restrict
 	slow
 	fast
 	boosted // fast, and without a limit; see SetBoost
@@ -24,6 +25,7 @@ const (
 	minPacedWrite = 4 << 10   // bytes; shorter writes are not timed
 	untriedBytes  = 1 << 20   // the kernel may take a shorter response whole, which frees the endpoint's connection
 	untriedRoom   = 64 << 10  // the most that BulkRoom returns for an untried peer
+	crawlUnsent   = 32 << 10  // replaces slowUnsent for a crawling peer
 	slowUnsent    = 128 << 10 // bytes that may wait in the kernel for a slow peer; data in flight does not count
 	fastUnsent    = 512 << 10 // replaces slowUnsent for a fast peer
 	boostedRoom   = 1 << 20   // what BulkRoom returns for a boosted peer
@@ -33,6 +35,9 @@ const (
 	fastWithin = 100 * time.Millisecond
 	slowBytes  = 2 << 20
 	slowWithin = 500 * time.Millisecond
+
+	crawlRate = 1 << 20     // bytes per second
+	maxTook   = time.Minute // a longer write counts as this long
 )
 
 // pace is what a connection has written since its peer's speed was last judged. The fields are accessed atomically.
@@ -51,7 +56,7 @@ func (c *Conn) RecordWrite(n int, took time.Duration) {
 	p := &c.pace
 	speed := peerSpeed(atomic.LoadInt32(&p.speed))
 	bytes := atomic.AddInt32(&p.bytes, int32(min(n, slowBytes)))
-	micros := atomic.AddInt32(&p.took, int32(min(took, slowWithin).Microseconds()))
+	micros := atomic.AddInt32(&p.took, int32(min(took, maxTook).Microseconds()))
 	next, judged := speed.after(int(bytes), time.Duration(micros)*time.Microsecond)
 	if !judged {
 		return
@@ -74,12 +79,20 @@ func (c *Conn) SetBoost(on bool) {
 	}
 }
 
+// ExpectDownload says that the response is too long for the kernel to take it whole, so an untried peer counts as slow.
+func (c *Conn) ExpectDownload() { c.changeSpeed(untried, slow) }
+
+// Restrict gives the peer the lowest limit of unsent data, until its speed is judged again.
+func (c *Conn) Restrict() { c.changeSpeed(peerSpeed(atomic.LoadInt32(&c.pace.speed)), crawling) }
+
 // changeSpeed applies the limit for the speed to, if the current speed is from.
 func (c *Conn) changeSpeed(from, to peerSpeed) {
 	if from == to || !atomic.CompareAndSwapInt32(&c.pace.speed, int32(from), int32(to)) {
 		return
 	}
 	switch to {
+	case crawling:
+		LimitUnsent(c.raw, crawlUnsent)
 	case slow:
 		LimitUnsent(c.raw, slowUnsent)
 	case boosted:
@@ -109,9 +122,12 @@ func (s peerSpeed) after(bytes int, took time.Duration) (next peerSpeed, judged 
 	switch {
 	case s == untried:
 		return slow, bytes >= untriedBytes
-	case s == slow && took >= fastWithin, s >= fast && took >= slowWithin:
+	case s < fast && took >= fastWithin, s >= fast && took >= slowWithin:
+		if float64(bytes) < crawlRate*took.Seconds() {
+			return crawling, true
+		}
 		return slow, true
-	case s == slow:
+	case s < fast:
 		return fast, bytes >= fastBytes
 	default:
 		return s, bytes >= slowBytes

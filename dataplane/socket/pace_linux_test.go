@@ -33,12 +33,13 @@ func TestOnlyAFastPeerGetsLargeWritesAndMoreUnsentData(t *testing.T) {
 		{"a small response", 100 << 10, 0, 0, true, true},
 		{"the beginning of a download", 1 << 20, 0, 128 << 10, false, true},
 		{"a slow peer", 1 << 20, time.Second, 128 << 10, false, true},
+		{"a paced reader", 400 << 10, 3 * time.Second, 32 << 10, false, true},
 		{"a fast peer", 1 << 20, time.Millisecond, 512 << 10, true, false},
 		{"a short delay", 1 << 20, 200 * time.Millisecond, 512 << 10, true, false},
 		{"a boost", 4 << 20, time.Millisecond, 0, true, true},
 		{"the end of a boost", 4 << 20, time.Millisecond, 512 << 10, true, false},
 		{"another boost", 4 << 20, time.Millisecond, 0, true, true},
-		{"a stall", 64 << 10, time.Hour, 128 << 10, false, true},
+		{"a stall", 64 << 10, time.Hour, 32 << 10, false, true},
 	} {
 		c.RecordWrite(step.bytes, step.took)
 		c.SetBoost(step.boost)

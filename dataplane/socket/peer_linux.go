@@ -2,6 +2,7 @@ package socket
 
 import (
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -42,6 +43,20 @@ func SentBytes(raw syscall.RawConn) (acked uint64, unacked bool) {
 		unacked = info.Unacked > 0 || info.Notsent_bytes > 0
 	})
 	return acked, unacked
+}
+
+// Taken returns how many bytes the peer has acknowledged since the connection was opened, and how long ago the last data
+// was sent to it.
+func Taken(raw syscall.RawConn) (bytes int64, ago time.Duration) {
+	if raw == nil {
+		return 0, 0
+	}
+	_ = raw.Control(func(fd uintptr) {
+		info := tcpInfo(fd)
+		bytes = int64(info.Bytes_acked)
+		ago = time.Duration(info.Last_data_sent) * time.Millisecond
+	})
+	return bytes, ago
 }
 
 // ReportsProgress reports whether SentBytes works for the socket. It does not in sandboxes such as gVisor.

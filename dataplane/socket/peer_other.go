@@ -5,6 +5,7 @@ package socket
 import (
 	"errors"
 	"syscall"
+	"time"
 )
 
 // HungUp reports whether the peer has closed its side of the connection and all data
@@ -23,6 +24,9 @@ func Unacked(syscall.RawConn) (n int, lost bool) { return 0, false }
 
 // SentBytes returns zeros, because these values are unknown on this system.
 func SentBytes(syscall.RawConn) (acked uint64, unacked bool) { return 0, false }
+
+// Taken returns zeros, because these values are unknown on this system.
+func Taken(syscall.RawConn) (bytes int64, ago time.Duration) { return 0, 0 }
 
 // ReportsProgress returns false, because SentBytes does not work on this system.
 func ReportsProgress(syscall.RawConn) bool { return false }

@@ -47,6 +47,15 @@ func LimitUnread(raw syscall.RawConn, n int) (isNear bool) {
 	return isNear
 }
 
+// IsFull reports whether more than least bytes wait in the receive buffer of a TCP connection, and its window is closed.
+// Before version 6.2, Linux does not report the window, and only the bytes count.
+func IsFull(raw syscall.RawConn, least int) (isFull bool) {
+	if raw != nil {
+		_ = raw.Control(func(fd uintptr) { isFull = queueLength(fd, unix.SIOCINQ) > least && tcpInfo(fd).Rcv_wnd == 0 })
+	}
+	return isFull
+}
+
 // Memory returns how many bytes the kernel holds in the socket's buffers. It returns 0 if that is unknown.
 func Memory(raw syscall.RawConn) int64 {
 	info := memoryInfo(raw)

@@ -12,6 +12,9 @@ func unsent(syscall.RawConn) int { return 0 }
 // LimitUnread does nothing on this system.
 func LimitUnread(syscall.RawConn, int) bool { return false }
 
+// IsFull returns false, because that is unknown on this system.
+func IsFull(syscall.RawConn, int) bool { return false }
+
 // Memory returns 0, because the value is unknown on this system.
 func Memory(syscall.RawConn) int64 { return 0 }
 

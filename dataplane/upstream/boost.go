@@ -11,9 +11,6 @@ import (
 // downloads at a time, which bounds the memory for the node as a whole.
 
 const (
-	usualUnread   = 512 << 10 // bytes in the receive buffer of a connection to a near endpoint
-	boostedUnread = 4 << 20   // replaces usualUnread for a boosted download
-
 	maxBoosted     = 4
 	budgetPerBoost = 64 << 20 // eight times what the two sockets of a boosted download hold
 	minBoosted     = 16 << 20 // bytes that must remain of a body, so that a boost is worth a new connection
@@ -26,11 +23,12 @@ const (
 // Boost gives the download larger socket buffers if much of the body remains, the client at to is fast, and the node has
 // room for that. It is called for each piece of the body.
 //
-// The connection of a boosted download is not used again. A receive buffer cannot be made smaller without losing packets.
+// The connection of a boosted download is not used again. Its window is open at the end, so its receive buffer
+// cannot be made smaller without losing packets.
 func (r *Response) Boost(to net.Conn) {
 	c := r.conn
 	if c.boosted == nil {
-		if r.Length < minBoosted || r.remaining < minBoosted || !c.isNear {
+		if r.Length < minBoosted || r.remaining < minBoosted || c.unread == 0 {
 			return
 		}
 		client, ok := socket.Unwrap(to).(*socket.Conn)
@@ -39,7 +37,7 @@ func (r *Response) Boost(to net.Conn) {
 		}
 		c.boosted = client
 		r.keepAlive = false
-		socket.LimitUnread(socket.Raw(socket.Unwrap(c.Conn)), boostedUnread)
+		c.limitUnread(boostedUnread)
 	}
 	c.boosted.SetBoost(r.remaining > boostTail)
 }

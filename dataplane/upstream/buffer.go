@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"sync"
+	"time"
 
 	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/socket"
@@ -62,7 +63,10 @@ func (c *Conn) RefundWhileWaiting(n int64) { c.refund = n }
 
 // awaitPiece gives the empty buffer back, and waits for data.
 func (c *Conn) awaitPiece() error {
-	if c.w < SmallBufferSize { // the response no longer arrives fast
+	if c.received {
+		c.followSpeed(time.Now())
+	}
+	if c.w < SmallBufferSize || c.speedometer.speed == slowBody { // the response no longer moves fast
 		c.endBulk()
 	}
 	c.giveBuffer()
@@ -104,7 +108,7 @@ func (c *Conn) payForBulk() {
 	case len(*c.buf) > SmallBufferSize:
 		c.account.Add(BufferSize)
 		c.isBulk = true
-	case c.tls == nil:
+	case c.tls == nil && c.speedometer.speed != slowBody:
 		c.isBulk = c.account.TakeOptional(BufferSize)
 	}
 }

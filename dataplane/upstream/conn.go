@@ -36,7 +36,9 @@ type Conn struct {
 	maxIdle   time.Duration // MaxIdle, or less if the endpoint closes idle connections earlier
 	wasIdle   bool          // the connection was idle before this exchange
 	unchecked bool          // has been idle, and was not checked by isIdle since
-	isNear    bool          // the receive buffer has a fixed size
+
+	unread      int // the size of the receive buffer; zero if the kernel chooses it
+	speedometer speedometer
 
 	reading, writing deadline
 	noted            notedTimeout
@@ -63,12 +65,21 @@ type Conn struct {
 // registered until it is closed. If the registry was aborted, NewConn closes c and
 // returns an error.
 func NewConn(c net.Conn, expires time.Time, registry *Registry) (*Conn, error) {
+	return newSizedConn(c, expires, registry, smallUnread)
+}
+
+// NewTCPConn is NewConn for a TCP route. It saves the system calls that would enlarge the socket for the relay.
+func NewTCPConn(c net.Conn, registry *Registry) (*Conn, error) {
+	return newSizedConn(c, time.Time{}, registry, usualUnread)
+}
+
+func newSizedConn(c net.Conn, expires time.Time, registry *Registry, unread int) (*Conn, error) {
 	uc, err := NewCheckConn(c, registry)
 	if err != nil {
 		return nil, err
 	}
 	uc.expires = expires
-	uc.isNear = socket.LimitUnread(socket.Raw(socket.Unwrap(c)), usualUnread)
+	uc.limitUnread(unread)
 	return uc, nil
 }
 
@@ -268,6 +279,9 @@ func (c *Conn) MarkIdle(now time.Time) {
 	c.wasIdle = true
 	c.unchecked = true
 	c.endBulk()
+	if c.unread == smallUnread && !c.registry.isTight() {
+		c.limitUnread(usualUnread)
+	}
 	// These fields would keep the last exchange and its buffers in memory.
 	c.account = nil
 	c.outgoing = nil
@@ -310,6 +324,7 @@ func (c *Conn) Begin(buffers *sync.Pool) {
 	c.account = nil
 	c.isBulk = false
 	c.refund = 0
+	c.speedometer = speedometer{}
 }
 
 // End gives the buffer back after an exchange.
@@ -387,6 +402,7 @@ func (c *Conn) filled(n int, err error) error {
 		return err
 	}
 	c.received = true
+	c.speedometer.bytes += int64(n)
 	if n >= SmallBufferSize {
 		c.payForBulk()
 	}

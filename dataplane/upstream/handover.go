@@ -7,6 +7,7 @@ import "net"
 func (c *Conn) Detach() net.Conn {
 	c.registry.detach(c)
 	c.End()
+	c.restoreUnread()
 	c.received = true // a tunnel is no unanswered request, so DropUnsent must leave its last bytes alone
 	return c.Conn
 }

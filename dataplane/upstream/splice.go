@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"net"
+	"time"
 
 	"github.com/meshgw/meshgw/dataplane/socket/bulk"
 )
@@ -23,6 +24,8 @@ func (r *Response) SpliceTo(to net.Conn) (sent int64, err error) {
 		pipe.Release()
 		sent += int64(pipe.Sent)
 		r.remaining -= int64(pipe.Len)
+		c.speedometer.bytes += int64(pipe.Len)
+		c.followSpeed(time.Now())
 		r.complete = r.remaining == 0
 	}
 	return sent, err

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -48,7 +49,21 @@ type caller struct {
 // call connects and sends some bytes.
 func (p *process) call(t *testing.T, text string) *caller {
 	t.Helper()
-	c, err := net.DialTimeout("tcp", p.listen.HTTP, 10*time.Second)
+	return p.callWith(t, net.Dialer{}, text)
+}
+
+// callNarrow is call with a tiny receive buffer, so that a client which reads nothing takes next to nothing.
+func (p *process) callNarrow(t *testing.T, text string) *caller {
+	t.Helper()
+	return p.callWith(t, net.Dialer{Control: func(_, _ string, raw syscall.RawConn) error {
+		return raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4096) })
+	}}, text)
+}
+
+func (p *process) callWith(t *testing.T, dialer net.Dialer, text string) *caller {
+	t.Helper()
+	dialer.Timeout = 10 * time.Second
+	c, err := dialer.Dial("tcp", p.listen.HTTP)
 	if err == nil {
 		_, err = io.WriteString(c, text)
 	}
@@ -167,7 +182,7 @@ func TestSlowClientsMakeRoomForNewOnes(t *testing.T) {
 	}()
 	for range 20 {
 		a.call(t, strings.TrimSuffix(asking("/"), "\r\n"))
-		a.call(t, asking("/large"))
+		a.callNarrow(t, asking("/large"))
 		a.call(t, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 100000\r\n\r\nx")
 	}
 	_, waits := a.newcomers(t, 100)

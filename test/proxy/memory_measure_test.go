@@ -138,7 +138,7 @@ func testSlowDownloads(t *testing.T, read int64) {
 			held += socket.Memory(socket.Raw(c))
 		}
 		used, _ := g.Memory()
-		return held > 0 && used > held+clients*(128<<10)
+		return held > 0 && used > held+clients*(64<<10)
 	})
 	if used, _ := g.Memory(); used > clients*(3<<20) {
 		t.Errorf("%d slow downloads hold %d KiB, of which %d KiB are in receive buffers", clients, used>>10, held>>10)

@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/net/http2"
+
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/feature"
@@ -228,7 +230,7 @@ func TestSlowClientsGoFirstWhenMemoryIsShort(t *testing.T) {
 					time.Sleep(10 * time.Millisecond)
 				} else if protocol == "HTTP/2" {
 					asked++
-					dialRawHTTP2(t, g.addr).get(1, "/endless")
+					dialRawHTTP2(t, g.addr, http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1}).get(1, "/endless")
 				} else {
 					asked++
 					io.WriteString(g.dialNarrow(t), "GET /endless HTTP/1.1\r\nHost: a\r\n\r\n")

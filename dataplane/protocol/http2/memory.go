@@ -100,10 +100,19 @@ func (c *Conn) ResetStalled(then time.Time) (reset, left int) {
 	return reset, len(c.streams)
 }
 
-// stalledSince returns since when s has waited for the peer, or zero. conn.mu is held.
+// stalledSince returns since when s has waited for a peer that is not steady, or zero. That time may be in the
+// future. conn.mu is held.
 func (s *Stream) stalledSince() time.Time {
+	since := s.readWaits
 	if !s.writeWaits.IsZero() && !s.waitsForSocket() {
-		return s.writeWaits
+		since = s.writeWaits
 	}
-	return s.readWaits
+	if since.IsZero() || s.sent == 0 {
+		return since
+	}
+	sentBy := s.writeWaits
+	if sentBy.IsZero() {
+		sentBy = time.Now()
+	}
+	return s.Opened.Add(max(since.Sub(s.Opened), s.intake.SteadyUntil(s.sent, sentBy.Sub(s.Opened))))
 }

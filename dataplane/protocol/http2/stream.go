@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 
 	"github.com/meshgw/meshgw/internal/sched/pause"
@@ -89,6 +90,9 @@ type Stream struct {
 	advance    *time.Timer // ends the effect of PayInAdvance; nil if there is none
 	readWaits  time.Time   // since when the reader has waited under Limits.Read; zero if it is not waiting
 	writeWaits time.Time   // since when the writer has waited under Limits.Write; zero if it is not waiting
+
+	sent   int64         // bytes of the body that this side has sent
+	intake budget.Intake // of the peer, with times since Opened
 
 	readingStopped bool   // StopReading was called
 	readWhole      bool   // see Config.ReadsWhole
@@ -484,6 +488,7 @@ func (c *Conn) sendData(s *Stream, p []byte, end bool) {
 	}
 	c.out.grow(frameHead + len(p))
 	c.out.buf = append(appendFrame(c.out.buf, len(p), frameData, flags, s.id), p...)
+	s.sent += int64(len(p))
 	s.sendWindow -= int64(len(p))
 	c.window -= int64(len(p))
 	if c.window == 0 && !c.server {

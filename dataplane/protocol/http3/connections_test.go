@@ -220,6 +220,49 @@ func TestStalledUploadsAreResetWhenMemoryIsShort(t *testing.T) {
 	})
 }
 
+func TestASteadyDownloadIsNotResetWhenMemoryIsShort(t *testing.T) {
+	t.Parallel()
+	const size = 4 << 20
+	var arrived atomic.Int64
+	g := start(t, proxytest.Config{Plane: dataplane.Config{MemoryBudget: size}, Service: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			arrived.Add(1)
+			echo(w, r)
+			return
+		}
+		for err, piece := error(nil), make([]byte, 64<<10); err == nil; {
+			_, err = w.Write(piece)
+		}
+	})})
+	download := begin(t, g.connect(), head("GET", "shop.test"))
+	check(t, download.Close())
+	_, err := io.CopyN(io.Discard, download, 500_000) // enough for a minute
+	check(t, err)
+	conn := g.connect()
+	for range 2 { // the second round begins after the download has been silent for a second
+		var uploads []*quic.Stream
+		isReset := func() bool {
+			return slices.ContainsFunc(uploads, func(s *quic.Stream) bool { return s.Context().Err() != nil })
+		}
+		for used := int64(0); used < size*2/3 && !isReset(); used, _ = g.Server.Memory() {
+			before := arrived.Load()
+			uploads = append(uploads, begin(t, conn, head("POST", "shop.test", "content-length", "1000000")+data("first")))
+			poll.Until(t, "the service has the upload", func() bool { return arrived.Load() > before || isReset() })
+		}
+		poll.Until(t, "an upload is reset", isReset)
+		for _, s := range uploads {
+			s.CancelWrite(0)
+			s.CancelRead(0)
+		}
+		poll.Until(t, "the uploads have ended", func() bool {
+			used, _ := g.Server.Memory()
+			return used < size/4
+		})
+	}
+	_, err = io.CopyN(io.Discard, download, 8<<20)
+	check(t, err)
+}
+
 func TestUploadsThatWaitDoNotBlockTheirConnection(t *testing.T) {
 	t.Parallel()
 	const waiting, size = 12, 32 << 20

@@ -19,9 +19,10 @@ const (
 
 // delivery is what is known about the complete responses of a connection.
 type delivery struct {
-	readBy   time.Time // when a slow client will have read them
-	size     int64     // the size of the last response; zero if there was none
-	received uint64    // the number of packets from the client before the last response ended
+	readBy      time.Time // when a slow client will have read them
+	steadyUntil time.Time // when the client stops being steady; see budget.Intake
+	size        int64     // the size of the last response; zero if there was none
+	received    uint64    // the number of packets from the client before the last response ended
 
 	check      arrivalCheck
 	hasArrived bool // the client has received them, but may not have read them
@@ -36,7 +37,7 @@ type arrivalCheck struct {
 }
 
 // responseEnds records that the end of a response with the given size is about to be sent.
-func (c *Conn) responseEnds(size int64) {
+func (c *Conn) responseEnds(size int64, steadyUntil time.Time) {
 	now := time.Now()
 	stats := c.quic.ConnectionStats()
 	readingSeconds := float64(max(0, size-readAtOnce)) / minReadRate
@@ -44,7 +45,15 @@ func (c *Conn) responseEnds(size int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	left := max(c.delivery.readBy.Sub(now), settleTime+4*stats.SmoothedRTT) + reading
-	c.delivery = delivery{readBy: now.Add(min(left, closeAfter)), size: size, received: stats.PacketsReceived}
+	if steadyUntil.Before(c.delivery.steadyUntil) {
+		steadyUntil = c.delivery.steadyUntil
+	}
+	c.delivery = delivery{
+		readBy:      now.Add(min(left, closeAfter)),
+		steadyUntil: steadyUntil,
+		size:        size,
+		received:    stats.PacketsReceived,
+	}
 }
 
 // checkArrivalLocked takes the next step of the arrivalCheck.

@@ -13,6 +13,13 @@ func (c *Conn) IdleSince() time.Time {
 	return c.idleSince
 }
 
+// IsSteady reports whether the client may still be reading a complete response at a steady rate.
+func (c *Conn) IsSteady(now time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return now.Before(c.delivery.steadyUntil)
+}
+
 // Evict closes the connection because the node needs its resources.
 func (c *Conn) Evict() { c.close(excessiveLoad) }
 

@@ -15,7 +15,7 @@ import (
 
 const (
 	maxBuffered = 4 << 10  // a smaller piece of the body is sent together with what precedes it
-	maxWrite    = 32 << 10 // a client counts as slow by the time that it takes for this many bytes
+	maxWrite    = 32 << 10 // the progress of a client is seen in steps of this many bytes
 	maxTail     = 1 << 10  // bytes of a response that may wait in QUIC after the request has ended
 )
 
@@ -85,7 +85,7 @@ func (s *Stream) End(trailers Fields) error {
 		return err
 	}
 	s.StopWatching() // Close cancels the context that is watched
-	s.conn.responseEnds(s.written)
+	s.conn.responseEnds(s.written, s.openedAt.Add(time.Duration(s.steadyUntil.Load())))
 	s.hasEnded = true
 	_ = s.quic.Close() // it fails if the client has stopped reading, which it may do once it has all bytes
 	return nil
@@ -151,11 +151,14 @@ func (s *Stream) writeLocked(b []byte, limiter func(int) int) error {
 	defer s.writing.end()
 	for len(b) > 0 {
 		now := time.Now()
+		piece := b[:min(len(b), maxWrite)]
+		// The piece counts as taken, because QUIC does not report the progress within a write.
+		s.steadyUntil.Store(int64(s.intake.SteadyUntil(s.written+int64(len(piece)), now.Sub(s.openedAt))))
 		s.beginWait(&s.writing, now)
 		if err := s.quic.SetWriteDeadline(now.Add(s.writeLimit)); err != nil {
 			return err
 		}
-		n, err := s.quic.WriteWithLimit(b[:min(len(b), maxWrite)], limiter)
+		n, err := s.quic.WriteWithLimit(piece, limiter)
 		if err != nil && (n == 0 || !errors.Is(err, os.ErrDeadlineExceeded)) {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/quic-go/qpack"
 	"github.com/quic-go/quic-go"
 
+	"github.com/meshgw/meshgw/dataplane/budget"
 	"github.com/meshgw/meshgw/dataplane/protocol/http2"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
@@ -31,6 +32,7 @@ type Stream struct {
 	openedAt         time.Time
 	reading, writing wait
 	window           *window
+	steadyUntil      atomic.Int64 // the last result of intake
 
 	stopWatching func() bool
 	isCancelled  bool // the function of Watch has been called, or will be
@@ -50,10 +52,11 @@ type Stream struct {
 
 	writeMu    sync.Mutex // guards the rest
 	writeLimit time.Duration
-	out        []byte // frames that have not been written yet
-	hasHead    bool   // the final head is in out, or has been written
-	bodySize   int64  // bytes that were passed to Write
-	written    int64  // bytes of all frames that QUIC has taken
+	out        []byte        // frames that have not been written yet
+	hasHead    bool          // the final head is in out, or has been written
+	bodySize   int64         // bytes that were passed to Write
+	written    int64         // bytes of all frames that QUIC has taken
+	intake     budget.Intake // of the client, with times since openedAt
 	hasEnded   bool
 	isCutOff   bool
 }
@@ -192,7 +195,8 @@ func withoutBase(block []byte) []byte {
 	return block[last-1:]
 }
 
-// stalledSince returns since when the request has been waiting for its client, or the zero time.
+// stalledSince returns since when the request has been waiting for a client that is not steady, or the zero time.
+// That time may be in the future.
 func (s *Stream) stalledSince() time.Time {
 	reading := s.reading.since.Load()
 	writing := s.writing.since.Load()
@@ -202,7 +206,7 @@ func (s *Stream) stalledSince() time.Time {
 	if reading == 0 {
 		return time.Time{}
 	}
-	return s.openedAt.Add(time.Duration(reading))
+	return s.openedAt.Add(time.Duration(max(reading, s.steadyUntil.Load())))
 }
 
 // wait records since when a stream has been waiting for its client.

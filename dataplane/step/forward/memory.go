@@ -61,11 +61,20 @@ func reserveForResponse(x *exchange.Exchange) bool {
 		x.Memory.Add(cost)
 		return true
 	}
-	if x.Memory.Take(cost, x.Priority) {
+	if x.Memory.TakeForResponse(cost, r.Length, x.Priority) {
 		return true
 	}
 	x.Attempt.MakeStream() // otherwise small requests would queue for the slots of the waiting responses
-	return x.ReserveResponse(cost, r.Length)
+	if isHTTP2 {
+		return x.ReserveResponse(cost, r.Length, stream.buffered)
+	}
+	return x.ReserveResponse(cost, r.Length, x.Attempt.Conn.SocketMemory)
+}
+
+// buffered returns how many bytes of the body have arrived and wait to be read.
+func (c *http2Exchange) buffered() int64 {
+	n, _ := c.stream.Waiting()
+	return int64(n)
 }
 
 // rejectResponse drops a response for which there is no room. It returns false.

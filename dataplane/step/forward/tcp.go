@@ -50,7 +50,7 @@ func (fw *Forwarder) connectTCP(x *exchange.Exchange, e *endpoint.Endpoint) reco
 	raw, err := e.DialFor(ctx, from, to)
 	x.Disconnect.ReleaseConn()
 	if err == nil {
-		x.Attempt.Conn, err = upstream.NewConn(raw, time.Time{}, fw.Conns)
+		x.Attempt.Conn, err = upstream.NewTCPConn(raw, fw.Conns)
 	}
 	if err != nil {
 		return fw.connectFailure(x, e, err, time.Time{}, 0)
