@@ -163,6 +163,9 @@ func (f logFields) addFile(t *testing.T, path string) {
 		if !ok {
 			return true
 		}
+		if receiver, ok := method.X.(*ast.Ident); ok && receiver.Name == "admincalls" { // its Object is no log field
+			return true
+		}
 		place := files.Position(method.Sel.Pos()).String()
 		name, literal := call.Args[0].(*ast.BasicLit)
 		switch kind := fieldMethods[method.Sel.Name]; {
