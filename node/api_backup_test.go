@@ -74,7 +74,7 @@ func restoredConfig(t *testing.T, cfg settings.Config, b *backup.Backup, keyring
 	return cfg
 }
 
-func TestABackupRestoresEverySavedStateExceptTheKeysOfNodesAndTheRetiredKeys(t *testing.T) {
+func TestABackupRestoresEverySavedStateExceptNodeKeysRetiredKeysAndAdminTokens(t *testing.T) {
 	t.Parallel()
 	old := configWithACME(t)
 	foundMesh(t, &old)
@@ -107,7 +107,8 @@ func TestABackupRestoresEverySavedStateExceptTheKeysOfNodesAndTheRetiredKeys(t *
 		for _, row := range n.States().Replicated() {
 			isInBackup := slices.ContainsFunc(b.States, func(s backup.State) bool { return s.Name == row.Name })
 			isSaved := row.File != nil || row.Name == meshroutes.StateName || row.Name == books.StatementsState
-			if isInBackup != (isSaved && row.Name != "node-keys" && row.Name != "retired-keys") {
+			isLeftOut := slices.Contains([]string{"node-keys", "retired-keys", "admin-tokens"}, row.Name)
+			if isInBackup != (isSaved && !isLeftOut) {
 				t.Errorf("the state %s is saved: %t, and in the backup: %t", row.Name, isSaved, isInBackup)
 			}
 		}

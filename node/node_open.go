@@ -36,6 +36,7 @@ import (
 	"github.com/meshgw/meshgw/node/startup"
 	"github.com/meshgw/meshgw/node/status"
 	"github.com/meshgw/meshgw/node/tenants/usage"
+	"github.com/meshgw/meshgw/node/tokens"
 	"github.com/meshgw/meshgw/quota"
 )
 
@@ -211,6 +212,13 @@ func (n *Node) createParts() (err error) {
 
 	n.credentials = keystore.New(self.Dir, n.addresses.IsForbiddenAddr, self.Log)
 	n.credentials.UseSecrets(n.secrets.Find)
+	n.tokens = tokens.New(tokens.Config{
+		Now:           self.Now,
+		Log:           self.Log,
+		Mesh:          n.calls.Confirming(),
+		Keys:          n.credentials,
+		CheckUpgraded: n.checkUpgraded,
+	})
 	if n.automatic, err = certificates.NewCoordinator(&self.Node, n.members, n.ports.FilesForClients); err != nil {
 		return err
 	}

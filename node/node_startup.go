@@ -34,7 +34,7 @@ func (n *Node) openRecord() (err error) {
 }
 
 func (n *Node) hasTenantOrSecret() bool {
-	return startup.HasEntries(n.tenants.Map, n.secrets.Map)
+	return startup.HasEntries(n.tenants.Map, n.secrets.Map, n.tokens.Map)
 }
 
 func (n *Node) newFetcher() *startup.Fetcher {

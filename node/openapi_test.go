@@ -15,6 +15,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable/routefile"
+	"github.com/meshgw/meshgw/test/oidctest"
 	"github.com/meshgw/meshgw/test/repo"
 )
 
@@ -181,6 +182,7 @@ func (d *description) changeStates() {
 		d.call("POST /v1/secrets?wait=all", fmt.Sprintf(`{"name": "secret%d", "content": "text"}`, i), http.StatusOK)
 	}
 	d.changeTenants()
+	d.changeTokens()
 	d.call("POST /v1/features/login/logout", `{"user": "ann@example.com"}`, http.StatusOK)
 	d.call("POST /v1/bans", `{"cidr": "everyone", "for": "1h"}`, http.StatusUnprocessableEntity)
 	d.call("POST /v1/endpoint-sets/renew", "", http.StatusOK)
@@ -192,6 +194,18 @@ func (d *description) changeStates() {
 		d.call("POST /v1/endpoint-sets/remove", `{"name": "set0", "region": "eu"}`, status)
 		d.call("POST /v1/secrets/remove", `{"name": "secret0", "force": true}`, status)
 	}
+}
+
+func (d *description) changeTokens() {
+	issuer := oidctest.StartIssuer(d.t)
+	const format = `"trust": {"issuer": %q, "issuer_ca": %q, "audience": "meshgw", "require": {"groups": ["ops"]}}`
+	trust := fmt.Sprintf(format, issuer.URL, issuer.CA)
+	d.call("POST /v1/tokens?wait=all", `{"name": "ci", "role": "read", "expires": "90d"}`, http.StatusOK)
+	d.call("POST /v1/tokens", `{"name": "ci", "role": "write", "expires": "90d"}`, http.StatusUnprocessableEntity)
+	d.call("POST /v1/tokens/trust", `{"name": "ci", "role": "read", "expires": "never", `+trust+`}`, http.StatusOK)
+	d.call("POST /v1/tokens/expire", `{"name": "ci", "expires": "30d"}`, http.StatusOK)
+	d.call("POST /v1/tokens/revoke", `{"name": "ci"}`, http.StatusOK)
+	d.call("POST /v1/tokens/revoke", `{"name": "none"}`, http.StatusNotFound)
 }
 
 func (d *description) changeTenants() {

@@ -39,6 +39,7 @@ import (
 	"github.com/meshgw/meshgw/node/secrets"
 	"github.com/meshgw/meshgw/node/settings"
 	"github.com/meshgw/meshgw/node/tenants"
+	"github.com/meshgw/meshgw/node/tokens"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/quota/ledger"
@@ -206,6 +207,9 @@ func generators() map[string]generator {
 		"login-keys":           {write: writeDated},
 		ticketKeysState: {write: writeDated, empty: func(testNode) saved.Row {
 			return rotating.New(rotating.Config{Lifetime: time.Hour, Now: time.Now}).Row()
+		}},
+		tokens.StateName: {write: ofOwnedMap.write, empty: func(testNode) saved.Row {
+			return tokens.New(tokens.Config{Now: time.Now}).Row()
 		}},
 		"retired-keys": {write: writeRetiredKey, empty: func(testNode) saved.Row { return newRetiredKeys().Row() }},
 		availability.RotationState: {write: writePlain, empty: func(testNode) saved.Row {

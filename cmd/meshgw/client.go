@@ -37,7 +37,7 @@ func addClientFlags(cmd *cobra.Command) *clientFlags {
 	cmd.Flags().StringVar(&t.admin, "admin", "",
 		"admin address of the node to connect to; or set MESHGW_ADMIN (default "+api.DefaultURL+")")
 	cmd.Flags().StringVar(&t.token, "token", "",
-		"bearer token; prefer MESHGW_TOKEN, because other users can see command lines (default: the admin.token file of a node on this machine)")
+		"bearer token; prefer MESHGW_TOKEN or MESHGW_TOKEN_COMMAND, because other users can see command lines (default: the admin.token file of a node on this machine)")
 	cmd.Flags().StringVar(&t.ca, "ca", "",
 		"PEM `FILE` with the CA that verifies an HTTPS admin address; or set MESHGW_CA (default: the system's CAs)")
 	cmd.Flags().StringVar(&t.cert, "cert", "",
@@ -59,7 +59,11 @@ func (t *clientFlags) client() (*api.Client, error) {
 		transport = waitingNote{next: transport, out: os.Stderr}
 	}
 	token := t.bearerToken()
-	if token == "" {
+	if command := os.Getenv(tokenCommandVariable); token == "" && command != "" {
+		if transport, err = newCommandAuth(transport, command); err != nil {
+			return nil, err
+		}
+	} else if token == "" {
 		transport = &localAuth{next: transport, needsSecrets: t.needsSecrets}
 	}
 	address := viaLoopback(cmp.Or(t.admin, os.Getenv("MESHGW_ADMIN"), api.DefaultURL))
@@ -73,6 +77,11 @@ func (t *clientFlags) client() (*api.Client, error) {
 // bearerToken returns the token that the user has given, or "".
 func (t *clientFlags) bearerToken() string {
 	return textfile.Trim(cmp.Or(t.token, os.Getenv("MESHGW_TOKEN")))
+}
+
+// hasToken reports whether the user has given a token, or a command that prints one.
+func (t *clientFlags) hasToken() bool {
+	return t.bearerToken() != "" || os.Getenv(tokenCommandVariable) != ""
 }
 
 // viaLoopback replaces the host 0.0.0.0 or [::] of an admin address with the loopback address. A command in a

@@ -133,7 +133,7 @@ or the node could not be reached.`,
 		drainCommand(), undrainCommand(), weightCommand(), reloadCommand(), removeCommand(), backupCommand(),
 		acceptLossCommand())
 	addSection(root, "Manage keys, certificates and secrets",
-		keygenCommand(), keysCommand(), certCommand(), secretCommand())
+		keygenCommand(), keysCommand(), certCommand(), secretCommand(), tokenCommand())
 	addNameCompletion(root)
 	if man := manCommand(); man != nil {
 		root.AddCommand(man)

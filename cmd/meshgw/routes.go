@@ -76,7 +76,7 @@ func documentCommand(
 	}
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		doc, err := get(args)
-		if routetable.HasHidden(doc) && flags.bearerToken() == "" {
+		if routetable.HasHidden(doc) && !flags.hasToken() {
 			// The user has not chosen the role read, and would not notice that an export is useless.
 			flags.needsSecrets = true
 			doc, err = get(args)

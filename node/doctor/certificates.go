@@ -67,6 +67,7 @@ func (r Survey) certificates() api.Check {
 		revocations,
 		r.reported("renewal_failed"),
 		r.reported("secret_unusable"),
+		r.reported("admin_token_expiring", "admin_issuer_failing"),
 		r.unissued(),
 		r.onDemandFindings(),
 		r.reported("upstream_unverified"),
@@ -88,7 +89,7 @@ func (r Survey) certificates() api.Check {
 	}
 	c.Summary += r.expirySummary(next)
 	if len(c.Findings) > 0 {
-		c.Summary = "there are problems with certificates or gossip keys"
+		c.Summary = "there are problems with certificates, gossip keys or admin tokens"
 	}
 	return c
 }

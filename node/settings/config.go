@@ -32,6 +32,7 @@ type Config struct {
 	Upstream        []string       // URLs of a service that gets all requests, instead of a route file
 	ReadyFile       string         // empty for none; receives the addresses once the node serves
 	AdminTokensFile string         // empty for none
+	AdminNeedsToken bool           // the admin API requires a token even without AdminTokensFile
 	AdminTrustLocal bool           // programs on this machine need no token for the admin API
 	AdminTLS        AdminTLS       // zero = no TLS
 	TrustedProxies  []netip.Prefix // networks whose forwarding headers are accepted

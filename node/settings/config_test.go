@@ -122,7 +122,7 @@ func TestLoadReadsEveryKeyOfTheFile(t *testing.T) {
 		MaxConns:         20000,
 		MaxConnsPerIP:    100,
 		MaxRequestLine:   16384, MaxHeader: 65536, IdleTimeout: 2 * time.Minute, ProxyIdleTimeout: 10 * time.Minute,
-		MaxInflight: 1000, AdminTokensFile: "/etc/meshgw/tokens", AdminTrustLocal: true, AdminNoTLSWarning: true, Insecure: true, AllowChaos: true,
+		MaxInflight: 1000, AdminTokensFile: "/etc/meshgw/tokens", AdminNeedsToken: true, AdminTrustLocal: true, AdminNoTLSWarning: true, Insecure: true, AllowChaos: true,
 
 		WatchCertificates: true,
 
@@ -154,7 +154,7 @@ func TestEverySettingCanBeGivenByFlagAndEnvironment(t *testing.T) {
 	values := map[string]string{
 		"weight": "5", "http": ":1", "https": ":1", "admin": "127.0.0.1:1", "mesh": "127.0.0.1:1", "shed-cpu": "0.5", "bind": "127.0.0.1:1", "advertise": "10.0.0.1:1",
 		"rpc": "127.0.0.1:1", "keyring": "testdata/keyring.json", "profile": "local", "mesh-streams": "prefer", "insecure": "true", "trusted-proxies": "10.0.0.0/8", "proxy-protocol": "10.0.0.0/8", "forwarded-host": "X-Forwarded-Host", "forwarded-prefix": "x-forwarded-prefix", "forwarded-cert": "client-cert",
-		"max-inflight": "9", "max-connections": "99", "max-connections-per-client": "9", "idle-timeout": "9s", "proxy-idle-timeout": "99s", "max-request-line": "9999", "max-header": "99999", "drain": "1s", "drain-finish": "2s", "requests": "99", "requests-bytes": "2000000", "log-level": "debug", "log-format": "console", "access-log": "off", "access-log-slow": "2s", "access-log-format": "combined", "allow-chaos": "true", "admin-trust-local": "true", "otlp": "http://h:4318", "trace-ratio": "0.2",
+		"max-inflight": "9", "max-connections": "99", "max-connections-per-client": "9", "idle-timeout": "9s", "proxy-idle-timeout": "99s", "max-request-line": "9999", "max-header": "99999", "drain": "1s", "drain-finish": "2s", "requests": "99", "requests-bytes": "2000000", "log-level": "debug", "log-format": "console", "access-log": "off", "access-log-slow": "2s", "access-log-format": "combined", "allow-chaos": "true", "admin-require-token": "true", "admin-trust-local": "true", "otlp": "http://h:4318", "trace-ratio": "0.2",
 		"http3": "true", "https-redirect": "true", "https-redirect-port": "4443", "watch-certificates": "true",
 		"acme-directory": "https://h/directory", "acme-email": "a@h", "acme-dns": "rfc2136:h", "acme-dns-wait": "1s", "acme-new-names": "9", "files-root": "/srv/www", "cache-size": "1GiB",
 		"join-only": "true",
@@ -354,7 +354,7 @@ func TestLoadNamesThePlaceOfWhatItRefuses(t *testing.T) {
 	file := write(t, "gossip:\n  bind: 10.0.0.1:7946\n")
 	_, err := Load(nil, []string{"MESHGW_ADMIN=:9901"}, file)
 	want := file + ":2:9: gossip.bind: 10.0.0.1:7946 is reachable from other machines, and gossip between machines needs a keyring: set --keyring, or --insecure for unencrypted gossip\n" +
-		"MESHGW_ADMIN: :9901 is reachable from other machines, and anyone there could change routes: set --admin-tokens, or --insecure to allow it"
+		"MESHGW_ADMIN: :9901 is reachable from other machines, and anyone there could change routes: set --admin-require-token or --admin-tokens, or --insecure to allow it"
 	if err == nil || err.Error() != want {
 		t.Errorf("err = %v\nwant %s", err, want)
 	}

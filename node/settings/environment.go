@@ -23,7 +23,7 @@ func environment(environ []string) map[string]string {
 // mistake: Kubernetes sets some for a service called meshgw, such as MESHGW_SERVICE_HOST.
 func mistypedVariables(env map[string]string) (warnings []string) {
 	// All of these but CONFIG are for other commands.
-	known := map[string]struct{}{"CONFIG": {}, "TOKEN": {}, "CA": {}, "CERT": {}, "KEY": {}}
+	known := map[string]struct{}{"CONFIG": {}, "TOKEN": {}, "TOKEN_COMMAND": {}, "CA": {}, "CERT": {}, "KEY": {}}
 	for _, s := range settings() {
 		known[strings.TrimPrefix(s.Env(), envPrefix)] = struct{}{}
 	}

@@ -60,14 +60,17 @@ func (d *draft) resolveAdmin() {
 	case t.ClientCA != "" && t.Cert == "":
 		d.refuse(d.place("admin-client-ca"), "client certificates need TLS: set --admin-tls-cert and --admin-tls-key")
 	}
-	if !Loopback(d.Listen.Admin) && d.AdminTokensFile == "" && !d.Insecure {
+	if !Loopback(d.Listen.Admin) && !d.guardsAdmin() && !d.Insecure {
 		d.refuse(
 			d.place("admin"),
-			"%s is reachable from other machines, and anyone there could change routes: set --admin-tokens, or --insecure to allow it",
+			"%s is reachable from other machines, and anyone there could change routes: set --admin-require-token or --admin-tokens, or --insecure to allow it",
 			d.Listen.Admin,
 		)
 	}
 }
+
+// guardsAdmin reports whether the admin API requires a token.
+func (c *Config) guardsAdmin() bool { return c.AdminTokensFile != "" || c.AdminNeedsToken }
 
 func (d *draft) resolveGossip() {
 	sealed := d.Gossip.KeyringFile != ""
@@ -231,7 +234,7 @@ func (c Config) Warnings() []string {
 	}
 	all = append(all, c.exposedFiles()...)
 	all = append(all, c.dnsWarnings()...)
-	hasPlainTokens := c.AdminTokensFile != "" && c.AdminTLS.Cert == ""
+	hasPlainTokens := c.guardsAdmin() && c.AdminTLS.Cert == ""
 	if hasPlainTokens && !Loopback(c.Listen.Admin) && !c.AdminNoTLSWarning {
 		const advice = "set --admin-tls-cert and --admin-tls-key"
 		all = append(all, "tokens of the admin API are sent unencrypted to "+c.Listen.Admin+": "+advice)

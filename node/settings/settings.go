@@ -398,6 +398,12 @@ func (d *draft) listenSettings() []Setting {
 			set:    text(&d.AdminTokensFile),
 		},
 		{
+			Flag: "admin-require-token",
+			Key:  "admin.require_token",
+			Help: "require a token for the admin API, as a tokens file does. Callers use the tokens and rules of 'meshgw token'",
+			set:  onOff(&d.AdminNeedsToken),
+		},
+		{
 			Flag: "admin-trust-local",
 			Key:  "admin.trust_local",
 			Help: "let every account on this machine use the whole admin API without a token. Do not set this if a local proxy forwards requests to the admin port, because the proxy's clients would be trusted too",

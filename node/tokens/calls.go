@@ -13,6 +13,7 @@ import (
 // because paths are logged, and users paste tokens in place of their names.
 func (s *Store) calls() []admincalls.Call {
 	const cannotAdd = "A member runs an older release, or the mesh has the maximum number of tokens and rules."
+	audit := admincalls.Names("token", func(change api.AdminTokenChange) string { return change.Tokens[0].Name })
 	return admincalls.Group("Admin tokens", []admincalls.Call{
 		{
 			Pattern: "GET /v1/tokens", ID: "listAdminTokens", Since: "0.11.0", Roles: admincalls.Write,
@@ -34,6 +35,7 @@ func (s *Store) calls() []admincalls.Call {
 				422: "A field is invalid, or the name is in use with another role.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  audit,
 			Handle: handleChange(s, s.Create, ""),
 		},
 		{
@@ -48,6 +50,7 @@ func (s *Store) calls() []admincalls.Call {
 				422: "A field is invalid, the rule would admit strangers, or the name is in use with another role.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  audit,
 			Handle: handleChange(s, s.Trust, ""),
 		},
 		{
@@ -62,6 +65,7 @@ func (s *Store) calls() []admincalls.Call {
 				422: "A field is invalid, or all selected tokens expire earlier.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  audit,
 			Handle: handleChange(s, s.Expire, ""),
 		},
 		{
@@ -75,6 +79,7 @@ func (s *Store) calls() []admincalls.Call {
 				422: "The name is invalid.",
 				507: admincalls.DiskFull,
 			},
+			Audit:  audit,
 			Handle: handleChange(s, s.Revoke, "all"),
 		},
 	})

@@ -66,11 +66,11 @@ func checkName(name string) error {
 	const apiKeyPrefix, joinTokenPrefix = "mgw_", "mgw1-"
 	for _, prefix := range []string{api.AdminTokenPrefix, apiKeyPrefix, joinTokenPrefix} {
 		if strings.HasPrefix(name, prefix) {
-			return errors.New("this looks like a token or key, and not like a name: 'meshgw token list' shows the names")
+			return errors.New("this looks like a token or key: 'meshgw token list' shows the names")
 		}
 	}
 	if !routetable.IsName(name) || len(name) > maxName {
-		const format = "expected up to %d letters, digits, dots, dashes and underscores, beginning with a letter or digit"
+		const format = "expected up to %d letters, digits, dots, dashes and underscores, with a letter or digit first"
 		return fmt.Errorf(format, maxName)
 	}
 	if slices.Contains(reservedNames, name) {
@@ -112,7 +112,7 @@ func checkTrust(trust api.AdminTrust) (*api.AdminTrust, error) {
 		return nil, invalid("issuer", err)
 	}
 	if strings.TrimSpace(trust.Audience) == "" {
-		return nil, invalid("audience", errors.New("a rule needs an audience, or it would accept tokens for other services"))
+		return nil, invalid("audience", errors.New("without one, the rule would accept tokens for other services"))
 	}
 	if trust.Require, err = checkClaims(trust.Require); err != nil {
 		return nil, invalid("require", err)
@@ -133,9 +133,10 @@ func checkIssuer(issuer string) (u *url.URL, err error) {
 	if err != nil || u.Host == "" || u.User != nil {
 		return nil, errors.New("expected the URL in the claim iss, such as https://id.example.com")
 	}
-	loginspec.Provider{Issuer: issuer}.Validate(func(_, format string, args ...any) { err = fmt.Errorf(format, args...) })
+	report := func(_, format string, args ...any) { err = fmt.Errorf(format, args...) }
+	loginspec.Provider{Issuer: issuer}.Validate(report)
 	if err == nil && u.Scheme != "https" && !settings.Loopback(net.JoinHostPort(u.Hostname(), "80")) {
-		err = errors.New("expected an https:// URL, because anybody on the network could replace keys that come by HTTP")
+		err = errors.New("expected an https:// URL, because anybody on the network could replace the keys")
 	}
 	return u, err
 }

@@ -160,6 +160,12 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"POST /v1/tenants/{name}/resume":      {{target: "/v1/tenants/stored/resume"}},
 		"POST /v1/tenants/{name}/remove":      {{target: "/v1/tenants/stored/remove"}},
 
+		"GET /v1/tokens":         plain,
+		"POST /v1/tokens":        {{body: `{"name": "mgwa_NEVER_tokenasname", "role": "read", "expires": "1d"}`}},
+		"POST /v1/tokens/trust":  {{body: `{"name": "mgwa_NEVER_tokenasname", "role": "read", "expires": "1d"}`}},
+		"POST /v1/tokens/expire": {{body: `{"name": "ci", "id": "NEVER_tokenasid", "expires": "1d"}`}},
+		"POST /v1/tokens/revoke": {{body: `{"name": "mgwa_NEVER_tokenasname"}`}, {body: `{"name": "NEVER_filetokenasname"}`}},
+
 		"POST /v1/drain": plain, "POST /v1/undrain": plain, "POST /v1/reload": plain, "POST /v1/certificates/replacement": plain,
 		"POST /v1/certificates/forget":  {{body: `{"name": "shop.example"}`}},
 		"POST /v1/certificates/retry":   {{body: `{"name": "shop.example"}`}},

@@ -26,6 +26,7 @@
 //     each file
 //   - tenants.pending.snapshot: an acknowledged change of tenants, until those files have it
 //   - tenants.seen.snapshot: the writes of tenants that the node has seen, so that removals stay removed
+//   - admin-tokens.snapshot: the hashes of stored admin tokens, the rules for identity providers, and revocations
 //   - maintenance.snapshot: the hosts in maintenance mode
 //   - region-drains.snapshot: the regions that an operator has taken out of use
 //   - cache-purges.snapshot: the cache purges of the last day

@@ -50,7 +50,7 @@ trusted_proxies: [10.0.0.0/8, 192.0.2.7]
 envoys: [10.0.1.0/24]
 proxy_protocol: [10.0.0.0/8]
 forwarded: {host: X-Forwarded-Host, prefix: x-forwarded-prefix, cert: client-cert, headers: [X-Real-IP]}
-admin: {tokens_file: /etc/meshgw/tokens, trust_local: true, no_tls_warning: true, tls: {cert: admin.pem, key: admin.key, client_ca: ops.pem}}
+admin: {tokens_file: /etc/meshgw/tokens, require_token: true, trust_local: true, no_tls_warning: true, tls: {cert: admin.pem, key: admin.key, client_ca: ops.pem}}
 limits:
   {max_inflight: 1000, max_connections: 20000, max_connections_per_client: 100, idle_timeout: 2m, proxy_idle_timeout: 10m, max_request_line: 16384, max_header: 65536}
 drain: {accept_for: 1s, finish_in: 1m}
