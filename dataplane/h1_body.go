@@ -94,6 +94,12 @@ func (f *downstreamH1) readBody(p []byte) (int, error) {
 	return f.in.Read(p[:min(int64(len(p)), left)])
 }
 
+// AwaitData implements exchange.HTTPDownstream.
+func (f *downstreamH1) AwaitData(d time.Duration) bool {
+	defer f.conn.clearWaiting()
+	return !f.conn.extendRead(time.Now().Add(d)) || f.chunks.await()
+}
+
 // StopBody implements Downstream.
 func (f *downstreamH1) StopBody() {
 	f.conn.stopReading()

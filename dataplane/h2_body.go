@@ -99,6 +99,12 @@ func (b *h2Body) ReadArrived(p []byte) int {
 	return n
 }
 
+// AwaitData implements exchange.HTTPDownstream.
+func (f *downstreamH2) AwaitData(d time.Duration) bool {
+	f.stream.AwaitBody(d)
+	return f.body.HasArrived() || f.stream.Failed()
+}
+
 // Trailers implements Downstream.
 func (f *downstreamH2) Trailers(dst []message.Field) ([]message.Field, error) {
 	return append(dst, f.stream.Trailers()...), nil

@@ -206,6 +206,11 @@ func (f *downstreamH3) SendContinue() error {
 // AwaitBody implements forward.WithheldBody.
 func (f *downstreamH3) AwaitBody(d time.Duration) bool {
 	_ = f.SendContinue() // an error shows when the body is read
+	return f.AwaitData(d)
+}
+
+// AwaitData implements exchange.HTTPDownstream.
+func (f *downstreamH3) AwaitData(d time.Duration) bool {
 	n, hasEnded := f.stream.Prefetch(0, d)
 	return n > 0 || hasEnded
 }

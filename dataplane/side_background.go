@@ -5,7 +5,6 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
-	"github.com/meshgw/meshgw/dataplane/step/forward"
 )
 
 // backgroundTimeout bounds the waits of a request that has no client, which could otherwise end it by leaving.
@@ -13,19 +12,6 @@ const backgroundTimeout = 30 * time.Second
 
 // ChooseTarget implements feature.Proxy.
 func (p proxy) ChooseTarget(x *exchange.Exchange) { p.server.forwarder.ChooseTarget(x) }
-
-// PeekBody implements feature.Proxy.
-func (proxy) PeekBody(x *exchange.Exchange, limit int64) [][]byte { return forward.PeekBody(x, limit) }
-
-// RequireBody implements feature.Proxy.
-func (proxy) RequireBody(x *exchange.Exchange, limit int64) [][]byte {
-	return forward.RequireBody(x, limit)
-}
-
-// EditBody implements feature.Proxy.
-func (proxy) EditBody(x *exchange.Exchange, start, end int64, text string) bool {
-	return forward.EditBody(x, start, end, text)
-}
 
 // Background implements feature.Proxy.
 func (p proxy) Background(from *exchange.Exchange, fields []message.Field, receive func(*exchange.Exchange) error) {

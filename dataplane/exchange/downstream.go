@@ -20,6 +20,10 @@ type HTTPDownstream interface {
 
 	// WithheldBody returns the body of a request with Expect: 100-continue. It is called at most once.
 	WithheldBody() WithheldBody
+
+	// AwaitData waits up to d until a body of unknown length can be read without waiting, and reports whether it can.
+	// The body stays readable if the time passes.
+	AwaitData(d time.Duration) bool
 }
 
 // WithheldBody is a body that the client sends only after 100 Continue. The first Read sends that response.

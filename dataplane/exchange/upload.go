@@ -23,6 +23,9 @@ type Upload struct {
 	Resender     Resender       // nil unless the body is sent over HTTP/2
 	BodyRead     atomic.Bool    // the whole body was read; set before the end is sent, since the response may follow at once
 
+	// IsFromMemory says that the whole body was held, so that the upload does not read from the client.
+	IsFromMemory bool
+
 	mu          sync.Mutex // guards the rest
 	hasResponse bool       // the response head has arrived
 	writeBegan  time.Time  // zero unless a write to the endpoint is in progress or has failed
@@ -111,7 +114,7 @@ func (a *Attempt) StopUpload(client Downstream) {
 	select {
 	case <-a.Upload.Done:
 	default:
-		if !a.Upload.BodyRead.Load() {
+		if a.IsUploading() {
 			client.StopBody()
 		}
 		<-a.Upload.Done
@@ -132,9 +135,16 @@ func (a *Attempt) UploadError() *problem.Error {
 }
 
 // IsUploading reports whether the client is still sending the body.
-func (a *Attempt) IsUploading() bool {
+func (a *Attempt) IsUploading() bool { return a.IsSendingBody() && !a.Upload.IsFromMemory }
+
+// IsSendingBody reports whether the upload to the endpoint has begun, and has not reached the end of the body.
+func (a *Attempt) IsSendingBody() bool {
 	return a.Upload != nil && !a.Upload.BodyRead.Load()
 }
+
+// HasBodyForRetry reports whether another attempt could send the body from its beginning, because no upload has begun
+// or because the whole body is still in memory.
+func (x *Exchange) HasBodyForRetry() bool { return x.Attempt.Upload == nil || x.HeldBody().IsKept() }
 
 // lastWriteTimeout is how long an endpoint that has responded may take to read the end of the
 // request.
@@ -152,7 +162,7 @@ func (a *Attempt) FinishUpload() bool {
 	if a.Upload == nil {
 		return true
 	}
-	if a.IsUploading() || a.Conn.SetWriteDeadline(time.Now().Add(lastWriteTimeout)) != nil {
+	if a.IsSendingBody() || a.Conn.SetWriteDeadline(time.Now().Add(lastWriteTimeout)) != nil {
 		return false
 	}
 	<-a.Upload.Done

@@ -63,14 +63,6 @@ type Proxy interface {
 	// ChooseTarget sets x.Target to the share of the split that will get the request. The rule must have an upstream or
 	// a split. The target has no Upstream if the share has a response of its own, and the request must then pass.
 	ChooseTarget(x *exchange.Exchange)
-	// PeekBody returns up to limit bytes from the beginning of the request body, in pieces that are valid until the
-	// request is forwarded. It returns fewer if memory is tight, and rejects x if the body cannot be read.
-	PeekBody(x *exchange.Exchange, limit int64) [][]byte
-	// RequireBody is like PeekBody, but rejects x instead of returning fewer bytes for lack of memory.
-	RequireBody(x *exchange.Exchange, limit int64) [][]byte
-	// EditBody replaces the bytes from start up to end of the request body with text. It changes nothing and returns
-	// false unless the whole body is in memory.
-	EditBody(x *exchange.Exchange, start, end int64, text string) bool
 	// ReleaseUpstream ends the exchange with the upstream early, so that a slow client does not hold its connection. Call
 	// it in a Hook.Response that then responds or rejects. The headers and the body of the upstream's response are gone.
 	ReleaseUpstream(x *exchange.Exchange)

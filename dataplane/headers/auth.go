@@ -2,6 +2,7 @@ package headers
 
 import (
 	"bytes"
+	"strconv"
 	"strings"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
@@ -13,6 +14,7 @@ import (
 
 // AppendAuthRequest appends the request to an auth service: the client's headers, and X-Forwarded
 // headers for method, URI and host. Services that were written for nginx read X-Original-URL and X-Original-Method.
+// If the service gets the body, that must be held whole. The caller sends it after the result.
 func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthService) []byte {
 	defer x.EndSideRequest(x.BeginSideRequest())
 	b = appendAuthTarget(b, x, a)
@@ -30,12 +32,16 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 		b = append(append(b, '?'), x.Query...)
 	}
 	b = append(b, "\r\n"...)
+	if a.GetsBody {
+		b = appendOriginalTarget(b, x)
+	}
 	b = h.appendHops(b, x, 0)
 	b = h.appendForwardedToAuth(b, x)
 	x.Scratch.ConnectionOptions = message.ConnectionOptions(x.Scratch.ConnectionOptions[:0], x.Fields)
 	for i := range x.Fields {
 		f := &x.Fields[i]
-		if !h.sentToAuthService(x, f) && !isUnderscoredForAuth(x, f) {
+		isAboutBody := a.GetsBody && describesBody(f)
+		if !isAboutBody && !h.sentToAuthService(x, f) && !isUnderscoredForAuth(x, f) {
 			continue
 		}
 		isWithheld := isReplacedCertHeader(x, f) ||
@@ -59,22 +65,62 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 
 // appendAuthTarget appends the request line for an auth service, and the headers that a route cannot edit.
 func appendAuthTarget(b []byte, x *exchange.Exchange, a *live.AuthService) []byte {
-	if !a.IsExtAuthz {
+	switch {
+	case a.IsExtAuthz:
+		b = append(append(b, x.Method...), ' ')
+		b = append(append(b, a.Target...), x.Path...)
+		if x.HasQuery {
+			b = append(append(b, '?'), x.Query...)
+		}
+	case a.GetsBody:
+		b = append(append(b, "POST "...), a.Target...)
+	default:
 		b = append(append(b, "GET "...), a.Target...)
-		b = append(append(b, " HTTP/1.1\r\nHost: "...), a.Host...)
-		return append(b, "\r\n"...)
-	}
-	b = append(append(b, x.Method...), ' ')
-	b = append(append(b, a.Target...), x.Path...)
-	if x.HasQuery {
-		b = append(append(b, '?'), x.Query...)
 	}
 	host := a.Host
 	if a.GetsClientHost {
 		host = x.PublicAuthority(x.Authority)
 	}
 	b = append(append(b, " HTTP/1.1\r\nHost: "...), host...)
-	return append(b, "\r\ncontent-length: 0\r\n"...)
+	switch {
+	case a.GetsBody:
+		b = strconv.AppendInt(append(b, "\r\ncontent-length: "...), x.Length, 10)
+	case a.IsExtAuthz:
+		b = append(b, "\r\ncontent-length: 0"...)
+	}
+	return append(b, "\r\n"...)
+}
+
+// appendOriginalTarget appends X-Original-Target, with the path and the query as the client has spelled them, because
+// signatures cover that spelling. Like every copy of the query, it lacks the route's API keys.
+func appendOriginalTarget(b []byte, x *exchange.Exchange) []byte {
+	path := x.UpstreamPath
+	if client, ok := x.Downstream.(exchange.HTTPDownstream); ok {
+		path = pathOf(client.RequestTarget())
+	}
+	b = append(append(b, "x-original-target: "...), path...)
+	if x.HasQuery {
+		b = append(append(b, '?'), x.Query...)
+	}
+	return append(b, "\r\n"...)
+}
+
+// pathOf returns the path of a valid request target, which may be an absolute URL.
+func pathOf(target []byte) []byte {
+	path, _ := message.CutByte(target, '?')
+	if bytes.HasPrefix(path, []byte("/")) {
+		return path
+	}
+	_, afterScheme, _ := bytes.Cut(path, []byte("://"))
+	if i := bytes.IndexByte(afterScheme, '/'); i >= 0 {
+		return afterScheme[i:]
+	}
+	return []byte("/")
+}
+
+// describesBody reports whether a service needs f to read the body.
+func describesBody(f *message.Field) bool {
+	return f.ID == message.ContentType || message.EqualFold(f.Name, "content-encoding")
 }
 
 // removeEditedLines removes the headers that edit sets or removes from the lines at head[from:], in place.

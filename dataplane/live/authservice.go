@@ -31,6 +31,7 @@ type AuthService struct {
 
 	IsExtAuthz     bool // see routetable.ForwardAuth.Protocol
 	GetsClientHost bool
+	GetsBody       bool // see routetable.ForwardAuth.SendBody
 
 	names       *discovery.Resolver
 	connectedTo []netip.AddrPort // current addresses; used by watch only
@@ -38,10 +39,12 @@ type AuthService struct {
 
 // as returns the service with the protocol, Host and headers of one method. The result shares the connections of a.
 func (a *AuthService) as(method *routetable.ForwardAuth) *AuthService {
-	if method.Host == "" && method.RequestHeaders == nil && !method.IsExtAuthz() {
+	hasOwnHeaders := method.Host != "" || method.RequestHeaders != nil
+	if !hasOwnHeaders && !method.IsExtAuthz() && method.SendBody == nil {
 		return a
 	}
 	own := &AuthService{Host: a.Host, Target: a.Target, Pool: a.Pool, Edit: method.RequestEdit()}
+	own.GetsBody = method.SendBody != nil
 	if method.IsExtAuthz() {
 		own.IsExtAuthz = true
 		own.GetsClientHost = method.Host == ""

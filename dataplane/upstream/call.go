@@ -24,13 +24,16 @@ type Call struct {
 	Dial       func(by time.Time) (*Conn, error)
 	Deadline   pause.Deadline // for the slot, the connection and the response head together
 
-	Request      []byte // the head and the body
+	Request      []byte   // the head, and the body unless that is in Body
+	Body         [][]byte // is sent while the response is awaited, because the endpoint may respond without reading it
 	IsHead       bool
 	IsIdempotent bool // the request may be sent again even if the endpoint may have received it
 
 	Idle    time.Duration // the longest pause in the response body; zero means no limit
 	Buffers *sync.Pool    // holds *[]byte with BufferSize bytes
 	Memory  *ResponseMemory
+
+	bodySent chan error // has the result of sending Body; nil unless that has begun
 }
 
 // Lease waits for a slot of the pool. RoundTrip does that itself.
@@ -58,6 +61,8 @@ func (c *Call) RoundTrip(read func(*Response) (mayReuse bool, err error)) error 
 		return err
 	}
 	mayReuse, err := read(&response)
+	isSent := c.endBody(lease.Conn)
+	mayReuse = mayReuse && isSent
 	if err != nil || !mayReuse || !response.Reusable() {
 		lease.Drop()
 	}
@@ -79,10 +84,15 @@ func (c *Call) send(lease *Lease) (Response, error) {
 		conn := lease.Conn
 		conn.Begin(c.Buffers)
 		response := NewResponse(conn, c.Idle, c.Memory)
-		err := response.RoundTrip(c.Request, c.IsHead, c.Deadline.At())
+		err := response.writeRequest(c.Request, c.Deadline.At())
+		if err == nil {
+			c.beginBody(conn)
+			err = response.readFinalHead(c.IsHead)
+		}
 		if err == nil {
 			return response, nil
 		}
+		c.endBody(conn)
 		mayResend := conn.ClosedWhileIdle() &&
 			(!conn.Wrote() || (c.IsIdempotent && IsClosed(err)))
 		lease.Drop()
@@ -90,4 +100,35 @@ func (c *Call) send(lease *Lease) (Response, error) {
 			return Response{}, err
 		}
 	}
+}
+
+// beginBody begins to send Body. endBody must follow.
+func (c *Call) beginBody(conn *Conn) {
+	if len(c.Body) == 0 {
+		return
+	}
+	body := c.Body
+	sent := make(chan error, 1)
+	c.bodySent = sent
+	go func() {
+		var err error
+		for i := 0; i < len(body) && err == nil; i++ {
+			_, err = conn.Write(body[i])
+		}
+		sent <- err
+	}()
+}
+
+// lastWriteTimeout is how long an endpoint that has responded may take to read the end of Body.
+const lastWriteTimeout = 10 * time.Millisecond
+
+// endBody stops sending Body, and reports whether all of it was sent.
+func (c *Call) endBody(conn *Conn) bool {
+	if c.bodySent == nil {
+		return true
+	}
+	_ = conn.SetWriteDeadline(time.Now().Add(lastWriteTimeout)) // it fails only if the write does too
+	err := <-c.bodySent
+	c.bodySent = nil
+	return err == nil
 }

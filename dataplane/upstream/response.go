@@ -267,38 +267,6 @@ func idleTimeout(keepAlive []byte) time.Duration {
 // with status 102 do not count, because an endpoint may report progress for as long as it works.
 const MaxInterimResponses = 100
 
-// RoundTrip writes a request and reads the head of the final response. Both must be
-// done by deadline.
-func (r *Response) RoundTrip(request []byte, head bool, deadline time.Time) error {
-	from := deadline
-	after := time.Duration(0)
-	// The deadline becomes a timeout from now, so that pauses of the process extend it.
-	if now := time.Now(); deadline.After(now) {
-		from = now
-		after = deadline.Sub(now)
-	}
-	readErr := r.conn.reading.move(from, after, r.conn.Conn.SetReadDeadline)
-	writeErr := r.conn.setWriteDeadline(from, after)
-	if err := errors.Join(readErr, writeErr); err != nil {
-		return err
-	}
-	if _, err := r.conn.Write(request); err != nil {
-		return err
-	}
-	for interim := 0; interim < MaxInterimResponses; {
-		if err := r.ReadHead(head); err != nil || r.Status >= 200 {
-			return err
-		}
-		if r.Status == 101 {
-			break // the request did not ask for another protocol
-		}
-		if r.Status != 102 {
-			interim++
-		}
-	}
-	return message.ErrResponse
-}
-
 // Discard reads the rest of the body. It fails if the body has more than limit bytes,
 // if other bytes follow it, or at deadline.
 func (r *Response) Discard(limit int, deadline time.Time) error {

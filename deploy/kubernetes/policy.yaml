@@ -224,6 +224,17 @@ spec:
                                     a route's `response_headers` can have this key.
                                   type: object
                               type: object
+                            send_body:
+                              description: 'Sends the request''s body to the auth
+                                service, and is the size of the largest body that
+                                the route accepts. A larger body gets 413. With `protocol:
+                                forward_auth`, the service then gets a POST request.
+                                If `auth` has several methods, the route must set
+                                `satisfy`. Allowed: `1` to `64MiB`. Default: the service
+                                does not get the body.'
+                              minimum: 0
+                              pattern: ^([0-9]+(B|KiB|MiB|GiB|TiB)?)$
+                              x-kubernetes-int-or-string: true
                             service:
                               properties:
                                 name:
@@ -500,9 +511,11 @@ spec:
                   buffer_body:
                     description: 'Buffers a request body of unknown length up to this
                       size, so that the upstream gets a Content-Length. A larger body
-                      is streamed. A request whose body does not fit into the memory
-                      budget gets 503. gRPC calls and upgrades are never buffered.
-                      Allowed: up to `1GiB`. Default: `0`, which streams every body.'
+                      is streamed, and `0` streams every body. A request whose body
+                      does not fit into the memory budget gets 503. gRPC calls and
+                      upgrades are never buffered. Allowed: up to `1GiB`. Default:
+                      up to `10MiB` for HTTP/1.1 upstreams. A POST that may be a stream
+                      is buffered for at most a second.'
                     minimum: 0
                     pattern: ^([0-9]+(B|KiB|MiB|GiB|TiB)?)$
                     x-kubernetes-int-or-string: true

@@ -412,6 +412,20 @@ func authentication() []*entry {
 			}
 		},
 	}, {
+		Name:        "forward-send-body",
+		Route:       `{satisfy: any, auth: [{forward: {url: "$AUTH/body", send_body: 1MiB, copy_headers: [x-auth-user]}}]}`,
+		Credentials: withAuthSession,
+		Stranger:    withoutAuthSession,
+		Owns:        []string{"x-auth-user"},
+		Effect: func(p *probe) {
+			authenticates("x-auth-user")(p)
+			x := p.send(p.request("echo").post("hello", true))
+			for _, c := range p.mesh.services.callsTo(x.ID, authService) {
+				isOfAnotherMethod := c.Target != "/body"
+				p.expect(isOfAnotherMethod || c.Header.Get("content-length") == "5", "the auth service got %v", c.Header)
+			}
+		},
+	}, {
 		Name:        "forward-login-url",
 		Provides:    "login page",
 		Route:       `auth: [{forward: {url: "$AUTH", copy_headers: [x-auth-user], login_url: /open/login, host: login.test, request_headers: {set: {x-site: "${request.host}"}}}}]`,
@@ -486,9 +500,12 @@ func requestChanges() []*entry {
 		Route:  `rewrite: {host: internal.test}`,
 		Effect: func(p *probe) { p.received(p.get("private"), "host", "internal.test") },
 	}, {
-		Name:   "buffer-body",
-		Route:  `buffer_body: 1MiB`,
-		Effect: func(p *probe) { p.received(p.send(p.request("echo").post("hello", true)), "content-length", "5") },
+		Name:  "buffer-body",
+		Route: `buffer_body: 1MiB`,
+		Effect: func(p *probe) {
+			stream := p.request("echo").post("hello", true).with("incremental", "?1") // is not buffered by default
+			p.received(p.send(stream), "content-length", "5")
+		},
 	}, {
 		Name:  "merge-leading-slashes",
 		Route: `leading_slashes: merge`,

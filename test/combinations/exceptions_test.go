@@ -19,7 +19,12 @@ type exception struct {
 
 func exceptions() []exception {
 	const authHeaders = "The auth service gets the client's own values of all headers, because one of them may be the credential."
+	const onlyWholeBodies = "gRPC and gRPC-Web calls get 415, and upgrades such as WebSocket get 403"
 	return []exception{
+		{ruleEffect + "grpc", []string{"grpc", "forward-send-body"}, "forward-auth.md", onlyWholeBodies},
+		{ruleEffect + "grpc-web", []string{"grpc-web", "forward-send-body"}, "forward-auth.md", onlyWholeBodies},
+		{ruleEffect + "websocket", []string{"websocket", "forward-send-body"}, "forward-auth.md", onlyWholeBodies},
+		{ruleForgedAtAuth, []string{"forward-send-body"}, "forward-auth.md", authHeaders},
 		{ruleForgedAtAuth, []string{"forward"}, "forward-auth.md", authHeaders},
 		{ruleForgedAtAuth, []string{"forward-ext-authz"}, "forward-auth.md", authHeaders},
 		{ruleForgedAtAuth, []string{"forward-login-url"}, "forward-auth.md", authHeaders},

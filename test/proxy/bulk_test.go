@@ -116,7 +116,7 @@ func TestAFastUploadStopsAtTheSizeLimit(t *testing.T) {
 		received <- n
 	}))
 	spec.Routes[0].MaxBody = new(routetable.Bytes(limit))
-	c := startGateway(t, dataplane.Config{}, spec).dial(t)
+	c := startGateway(t, dataplane.Config{}, unbuffered(spec)).dial(t)
 	go fmt.Fprintf(c, "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", 4*limit, randomBody(4*limit))
 	if a, _, err := c.answer("POST"); err != nil || a.StatusCode != 413 {
 		t.Fatalf("got %d, %v", a.StatusCode, err)

@@ -58,7 +58,7 @@ func TestAClientCannotSendAClaimHeaderAsATrailer(t *testing.T) {
 	defer up.Close()
 	spec := behind(up.Listener.Addr().String(), jwt("keys"))
 	spec.Routes[0].RequestHeaders = &routetable.HeaderOps{Set: map[string]string{"x-user": "${claim.sub}"}}
-	g := startGateway(t, dataplane.Config{Credentials: creds}, spec)
+	g := startGateway(t, dataplane.Config{Credentials: creds}, unbuffered(spec))
 	a, _, err := g.dial(t).send("POST / HTTP/1.1\r\nHost: a.test\r\nAuthorization: Bearer " + creds.token(nil) +
 		"\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\nX-User: root\r\nX-Sum: 1\r\n\r\n").answer("POST")
 	if err != nil || a.StatusCode != 200 {

@@ -81,7 +81,7 @@ func TestOddChunksAreNeverSentOn(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			up := startRecorder(t, nil)
-			g := startGateway(t, dataplane.Config{}, toUpstream(up.addr))
+			g := startGateway(t, dataplane.Config{}, unbuffered(toUpstream(up.addr)))
 			c := g.dial(t)
 			if _, err := io.WriteString(c.Conn, "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"+body); err != nil {
 				t.Fatal(err)

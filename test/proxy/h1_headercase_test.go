@@ -16,7 +16,7 @@ func TestHeadersThatTheGatewayRewritesHaveTheirUsualCase(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			rest := tt.headers + "\r\n" + tt.body
 			up := startRecorder(t, always("HTTP/1.1 "+tt.status+"\r\n"+rest))
-			g := startGateway(t, dataplane.Config{}, toUpstream(up.addr))
+			g := startGateway(t, dataplane.Config{}, unbuffered(toUpstream(up.addr)))
 			c := g.dial(t).send(tt.method + " / HTTP/1.1\r\nHost: a\r\n" + rest)
 			if head, err := readHead(c.r); err != nil || !strings.Contains(head, tt.headers) {
 				t.Fatalf("the client got %q and %v, want %q", head, err, tt.headers)

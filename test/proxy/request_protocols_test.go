@@ -111,10 +111,18 @@ type protocolSite struct {
 
 func startProtocolSite(t *testing.T, protocol, logFormat string, cfg dataplane.Config) *protocolSite {
 	t.Helper()
+	return startProtocolSiteWith(t, protocol, logFormat, cfg, func(service string) string {
+		return fmt.Sprintf(protocolRoutes, service, nobodyListens, strings.Repeat("compress me ", 200))
+	})
+}
+
+// startProtocolSiteWith is startProtocolSite for the route file that routesTo returns for the URL of the site's service.
+func startProtocolSiteWith(t *testing.T, protocol, logFormat string, cfg dataplane.Config, routesTo func(string) string) *protocolSite {
+	t.Helper()
 	s := &protocolSite{t: t, protocol: protocol, release: make(chan struct{})}
 	service := httptest.NewServer(s)
 	t.Cleanup(service.Close)
-	routes := fmt.Sprintf(protocolRoutes, service.URL, nobodyListens, strings.Repeat("compress me ", 200))
+	routes := routesTo(service.URL)
 	file, err := routefile.Decode(nil, routefile.Source{Name: "routes.yaml", Data: []byte(routes)})
 	s.check(err)
 	cfg.Limiter = newLone()

@@ -46,12 +46,12 @@ func (c *call) read(proxy feature.Proxy, x *exchange.Exchange, applicable []*liv
 		x.Result.Reject(*problem.Invalid(http.StatusUnsupportedMediaType, detail))
 		return
 	case isRequired:
-		pieces = proxy.RequireBody(x, longestRequest)
+		pieces = hold(x, exchange.Hold{Size: longestRequest, Required: longestRequest})
 	case hasParameters && slices.ContainsFunc(applicable, usesParameters),
 		strings.HasSuffix(path, "/interactions"): // only the request shows that Gemini works in the background
-		pieces = proxy.PeekBody(x, longestRequest)
+		pieces = hold(x, exchange.Hold{Size: longestRequest})
 	case x.Length == message.Chunked || x.Length > llmusage.FileSize || c.operation.DependsOnBody():
-		pieces = proxy.PeekBody(x, longestPrompt)
+		pieces = hold(x, exchange.Hold{Size: longestPrompt})
 	}
 	var scanned int64
 	for _, piece := range pieces {
@@ -70,6 +70,15 @@ func (c *call) read(proxy feature.Proxy, x *exchange.Exchange, applicable []*liv
 		const detail = "The route's token limit needs a request body that is one JSON object in UTF-8, and smaller than 64 MiB."
 		x.Result.Reject(*problem.Invalid(http.StatusBadRequest, detail))
 	}
+}
+
+// hold returns as much of the body as h asks for. It rejects x if the body cannot be read.
+func hold(x *exchange.Exchange, h exchange.Hold) [][]byte {
+	pieces, _, err := x.HoldBody(h)
+	if err != nil {
+		x.Result.Reject(*err)
+	}
+	return pieces
 }
 
 // requiresParameters reports whether a request could exceed a limit if its parameters were not read. Weights alone are

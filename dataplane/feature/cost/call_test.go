@@ -24,7 +24,7 @@ func TestABudgetAdmitsNoRequestWhoseParametersItCannotRead(t *testing.T) {
 		"a compressed body":        {body: stream, encoding: "gzip", want: http.StatusUnsupportedMediaType},
 		"UTF-16":                   {body: strings.Join(strings.Split(stream, ""), "\x00") + "\x00", want: http.StatusBadRequest},
 		"text after the object":    {body: stream + "x", want: http.StatusBadRequest},
-		"no room for the option":   {body: padded(16<<10, `"stream":true`), isChunked: true, want: http.StatusRequestEntityTooLarge},
+		"max_body and the option":  {body: padded(16<<10, `"stream":true`), isChunked: true, want: http.StatusOK},
 		"more than max_body":       {body: padded(16<<10+9, `"stream":false`), isChunked: true, want: http.StatusRequestEntityTooLarge},
 		"exactly max_body":         {body: padded(16<<10, `"stream":false`), isChunked: true, want: http.StatusOK},
 		"an operation with a form": {path: "/v1/audio/transcriptions", body: "--boundary", want: http.StatusOK},
@@ -34,7 +34,11 @@ func TestABudgetAdmitsNoRequestWhoseParametersItCannotRead(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := start(t, cmp.Or(c.limit, budget), "limits: [budget], max_body: 64KiB", func(w http.ResponseWriter, r *http.Request) {
-				if _, err := io.Copy(io.Discard, r.Body); err == nil {
+				body, err := io.ReadAll(r.Body)
+				if text := string(body); strings.Contains(text, `"stream":true`) && !strings.Contains(text, "include_usage") {
+					t.Error("the provider got a request for a stream without include_usage")
+				}
+				if err == nil {
 					io.WriteString(w, usage)
 				}
 			})

@@ -19,7 +19,7 @@ func (m *meter) askForUsage(x *exchange.Exchange) {
 		return
 	}
 	edit, ok := m.call.request.UsageEdit()
-	if ok && m.limits.host.Proxy.EditBody(x, edit.Start, edit.End, edit.Text) {
+	if ok && x.EditBody(edit.Start, edit.End, edit.Text) {
 		m.hasAskedForUsage = true
 	}
 }

@@ -125,9 +125,6 @@ func (m *meter) Finish(x *exchange.Exchange, err error) {
 	if !m.hasResponse && !m.hasFailed { // Response was not called
 		m.client.ApplyTo(x)
 	}
-	if m.hasAskedForUsage {
-		x.Result.BytesIn = min(x.Result.BytesIn, m.call.request.Size()) // without the bytes that the gateway has added
-	}
 	isFree := m.hasFailed || !x.Attempt.Seen // unless the response reports a cost
 	usage := &exchange.Usage{}
 	if m.hasTokens {

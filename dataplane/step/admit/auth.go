@@ -101,7 +101,7 @@ func (an *Authentication) checkMethods(x *exchange.Exchange, access *Access) (ad
 		switch {
 		case r == nil && (!a.NeedsAll || i == len(a.Methods)-1):
 			return i, true
-		case r != nil && a.NeedsAll:
+		case r != nil && (a.NeedsAll || x.Result.Problem != nil): // no other method can make up for a broken body
 			x.Result.Problem = &r.Error
 			return 0, false
 		case r != nil && (why == nil || r.outranks(why, x)):

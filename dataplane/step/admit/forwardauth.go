@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"slices"
 	"time"
 
@@ -25,11 +26,53 @@ const authTimeout = 5 * time.Second
 // checkWithService asks an auth service, like forward_auth of other gateways. The service gets the
 // request's headers. A status of 2xx accepts the request, or only 200 with ext_authz. No response in time rejects it.
 func (an *Authentication) checkWithService(x *exchange.Exchange, m *live.AuthMethod) *authError {
-	said, err := an.callAuthService(x, m.Service)
-	switch {
-	case err != nil:
+	from := x.Start.Add(x.BodyWait)
+	var body [][]byte
+	if size := m.Forward.SendBody; size != nil {
+		var refusal *authError
+		if body, refusal = holdForService(x, int64(*size)); refusal != nil {
+			return refusal
+		}
+		from = time.Now()
+	}
+	said, err := an.callAuthService(x, m.Service, body, from)
+	if err != nil {
 		an.Log.Warn().Err(err).Bytes("service", m.Service.Host).Msg("request to auth service failed")
 		return authUnavailable("The auth service could not be reached.")
+	}
+	return an.followAuthResponse(x, m, said)
+}
+
+// holdForService returns the whole body, or rejects a request with bytes that the service would not see. If the body
+// cannot be read, it also sets x.Result.Problem.
+func holdForService(x *exchange.Exchange, size int64) ([][]byte, *authError) {
+	switch {
+	case x.HasGRPCType():
+		const detail = "The route's auth service checks whole bodies, so the route accepts no gRPC calls."
+		return nil, &authError{*problem.Invalid(http.StatusUnsupportedMediaType, detail), feature.NotAllowed}
+	case x.Upgrade != nil:
+		return nil, denied("The route's auth service checks whole bodies, so the route accepts no upgrades.")
+	case x.Length > size:
+		return nil, &authError{problem.BodyTooLarge(), feature.NotAllowed}
+	}
+	body, isWhole, err := x.HoldBody(exchange.Hold{Size: size, Required: size})
+	switch {
+	case err != nil:
+		x.Result.Problem = err
+		return nil, &authError{*err, feature.Undecided}
+	case !isWhole || x.Length > size:
+		return nil, &authError{problem.BodyTooLarge(), feature.NotAllowed}
+	}
+	return body, nil
+}
+
+// followAuthResponse accepts or rejects the request as the service has said.
+func (an *Authentication) followAuthResponse(
+	x *exchange.Exchange,
+	m *live.AuthMethod,
+	said *problem.AuthResponse,
+) *authError {
+	switch {
 	case said.Status/100 == 2 && said.Status != 200 && m.Service.IsExtAuthz:
 		return denied("The auth service rejected the request.") // its own status would look like a success
 	case said.Status/100 == 2:
@@ -125,20 +168,27 @@ func readAuthResponse(a *upstream.Response) (*problem.AuthResponse, error) {
 	}
 }
 
-// callAuthService returns the response of an auth service.
+// callAuthService returns the response of an auth service, whose time begins at from.
 func (an *Authentication) callAuthService(
 	x *exchange.Exchange,
 	to *live.AuthService,
+	body [][]byte,
+	from time.Time,
 ) (got *problem.AuthResponse, err error) {
 	x.Scratch.Request = an.Headers.AppendAuthRequest(x.Scratch.Request[:0], x, to)
+	if body != nil && x.Body == nil { // a small body goes with the head
+		x.Scratch.Request = append(x.Scratch.Request, x.Buffered...)
+		body = nil
+	}
 	call := upstream.Call{
 		Pool:         to.Pool,
 		MaxPending:   live.AuthConcurrency,
 		Dial:         func(by time.Time) (*upstream.Conn, error) { return an.dialAuthService(to.Pool, by) },
-		Deadline:     pause.Deadline{Pauses: an.Conns.Pauses, From: x.Start, Timeout: authTimeout},
+		Deadline:     pause.Deadline{Pauses: an.Conns.Pauses, From: from, Timeout: authTimeout},
 		Request:      x.Scratch.Request,
+		Body:         body,
 		IsHead:       to.IsExtAuthz && x.IsHead(),
-		IsIdempotent: true,
+		IsIdempotent: !to.GetsBody, // a service that verifies signatures may reject a repetition
 		Idle:         authTimeout,
 		Buffers:      an.ResponseBuffers,
 		Memory:       &x.Scratch.ResponseMemory,
@@ -148,7 +198,9 @@ func (an *Authentication) callAuthService(
 			return false, err
 		}
 		_, isWhole := r.Whole() // otherwise the rest of the response is not needed
-		return isWhole && !x.AuthenticatesConn(), nil
+		// A service that rejects a request may have left its body unread, and would take that for the next request.
+		mayHaveUnreadBody := to.GetsBody && x.Length > 0 && r.Status/100 != 2
+		return isWhole && !mayHaveUnreadBody && !x.AuthenticatesConn(), nil
 	})
 	return got, err
 }

@@ -17,6 +17,7 @@ import (
 // record has a response, x holds a slot and a connection until ReleaseUpstream or discardResponse.
 func (fw *Forwarder) attempt(x *exchange.Exchange, a *admission, begun time.Time) record {
 	e := a.endpoint
+	rewindBody(x)
 	if a.slot.IsMoved() {
 		begun = time.Now() // the request may have waited for room
 	}

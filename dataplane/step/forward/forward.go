@@ -69,8 +69,8 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	if err := translateGRPCWeb(x); err != nil {
 		return x.Result.Reject(*err)
 	}
-	if x.Length == message.Chunked && needsLength(x) {
-		if err := bufferBody(x); err != nil {
+	if x.Length == message.Chunked {
+		if err := holdForLength(x); err != nil {
 			return x.Result.Reject(*err)
 		}
 	}
@@ -148,6 +148,7 @@ func (fw *Forwarder) attemptAll(x *exchange.Exchange, a admission, now time.Time
 
 // acceptResponse makes the response of the last attempt the response for the client.
 func (fw *Forwarder) acceptResponse(x *exchange.Exchange) bool {
+	freeBody(x)
 	if !reserveForResponse(x) {
 		return fw.rejectResponse(x)
 	}

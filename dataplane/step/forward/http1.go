@@ -147,5 +147,5 @@ func (c http1Exchange) mayResend(err error, begun time.Time, _ int) bool {
 		return false
 	}
 	isRepeatable := c.x.IsIdempotent() || !conn.Wrote()
-	return isRepeatable && c.x.Attempt.Upload == nil
+	return isRepeatable && c.x.HasBodyForRetry()
 }

@@ -184,10 +184,10 @@ func (c *http2Exchange) mayResend(err error, _ time.Time, times int) bool {
 		if upload != nil {
 			upload.AllowRetry()
 		}
-		return upload == nil || upload.CanResend()
+		return c.x.HasBodyForRetry() || upload.CanResend()
 	}
 	mayHaveBeenStale := !c.isNewConn && !c.gotInterim
-	return mayHaveBeenStale && upload == nil && c.x.IsIdempotent()
+	return mayHaveBeenStale && c.x.HasBodyForRetry() && c.x.IsIdempotent()
 }
 
 // cause returns the error of abort if that was called: err may only be its consequence.

@@ -46,12 +46,13 @@ func (fw *Forwarder) sendBodyHTTP2(c *http2Exchange, responded bool) {
 		return
 	}
 	b := &http2Upload{
-		Upload:    &exchange.Upload{Done: make(chan struct{})},
+		Upload:    newUpload(x),
 		forwarder: fw,
 		x:         x,
 		upstream:  c,
 		stream:    c.stream,
 	}
+	b.cannotResend = b.IsFromMemory // another attempt reads the held body again, so it needs no copy
 	if !x.GRPC {
 		b.responseTimeout = x.AttemptTimeout()
 	}

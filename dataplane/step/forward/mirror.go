@@ -42,7 +42,13 @@ func (fw *Forwarder) mirror(x *exchange.Exchange) {
 			fw.copyFor(m.Upstream, x)
 		}
 	}
-	if x.Body == nil {
+	switch held := x.HeldBody(); {
+	case x.Body == nil:
+		fw.sendMirrors(x)
+	case held.IsWhole():
+		for _, piece := range held.Unread() {
+			x.Attempt.Mirror.Add(piece)
+		}
 		fw.sendMirrors(x)
 	}
 }

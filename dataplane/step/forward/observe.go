@@ -24,7 +24,7 @@ func (fw *Forwarder) judge(x *exchange.Exchange, r *record, begun, heldFrom time
 	o := verdict.Observation{
 		Ending:      observedEnding(x, r),
 		IsLongPoll:  mayBeLongPoll(x),
-		IsUploading: x.Attempt.IsUploading(),
+		IsUploading: x.Attempt.IsSendingBody(),
 	}
 	if !heldFrom.IsZero() {
 		o.Held = r.endedAt.Sub(heldFrom) - fw.Pauses.Excused(heldFrom)

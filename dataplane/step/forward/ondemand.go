@@ -34,7 +34,7 @@ func (fw *Forwarder) awaitStart(x *exchange.Exchange, f *record) *endpoint.Endpo
 	if x.Target.Upstream.OnDemand == nil {
 		return fw.awaitRestart(x, f)
 	}
-	if !f.foundNone() || x.Forwarded != nil || x.Attempt.Upload != nil {
+	if !f.foundNone() || x.Forwarded != nil || !x.HasBodyForRetry() {
 		return nil
 	}
 	if runsOnlyElsewhere(x) {

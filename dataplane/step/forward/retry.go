@@ -78,7 +78,7 @@ func isUnsent(x *exchange.Exchange, f *record) bool {
 	if !unreached && f.ending != dismissed {
 		return false
 	}
-	return x.Attempt.Upload == nil && hasFreeAttemptLeft(x) && hasTimeFor(x, 0)
+	return x.HasBodyForRetry() && hasFreeAttemptLeft(x) && hasTimeFor(x, 0)
 }
 
 // hasTimeFor reports whether the deadline of the request is more than d away.
@@ -95,13 +95,13 @@ func (fw *Forwarder) retry(x *exchange.Exchange, f *record, used int) *endpoint.
 	retries := &x.Target.Retries
 	mayResendUnprocessed := f.wasUnprocessed() && used < retries.Attempts+maxUnprocessed
 	switch {
-	case mayResendUnprocessed && (x.Attempt.Upload == nil || x.Attempt.Upload.CanResend()):
+	case mayResendUnprocessed && (x.HasBodyForRetry() || x.Attempt.Upload.CanResend()):
 		// Allowed even if the request is not idempotent, since nothing was processed.
 	case f.retryReason == 0,
 		used >= retries.Attempts,
 		!retries.On.Has(f.retryReason),
 		f.wasSent() && !repeatable(x).After(f.cause(), retries.NamesOn),
-		x.Attempt.Upload != nil:
+		!x.HasBodyForRetry():
 		return nil
 	}
 	pause := backoff(max(1, used))

@@ -79,6 +79,8 @@ func (fw *Forwarder) roundTrip(x *exchange.Exchange, e *endpoint.Endpoint, begun
 		case err == nil && x.Attempt.UploadError() != nil:
 			// The endpoint has responded to a body that this node broke off, so the client gets the reason for that.
 			return brokenOff.because(*x.Attempt.UploadError())
+		case err == nil && hasIgnoredBody(x):
+			return fw.ignoredBodyFailure(x)
 		case err == nil:
 			return fw.responseRecord(x)
 		case errors.Is(err, errBodyWithheld):
@@ -90,6 +92,7 @@ func (fw *Forwarder) roundTrip(x *exchange.Exchange, e *endpoint.Endpoint, begun
 		case !x.Disconnect.HasClosed() && c.mayResend(err, begun, resent):
 			resent++
 			fw.closeUpstream(x)
+			rewindBody(x)
 		default:
 			fw.noteReuseFailure(x, err, begun)
 			return fw.exchangeFailure(x, err)
@@ -210,7 +213,7 @@ func restartTimeout(x *exchange.Exchange, c upstreamExchange, now time.Time) (ti
 		x.Attempt.Timeout = now.Sub(x.Start) + timeouts.Request
 	}
 	// awaitHead leaves this timeout to the upload.
-	if x.Body != nil && x.Attempt.HTTP2 == nil && !x.Attempt.IsUploading() {
+	if x.Body != nil && x.Attempt.HTTP2 == nil && !x.Attempt.IsSendingBody() {
 		return x.AttemptTimeout(), c.setReadTimeout(now, x.AttemptTimeout())
 	}
 	return x.HeadTimeout(now), nil

@@ -88,7 +88,7 @@ func (fw *Forwarder) admitAfterRefusal(x *exchange.Exchange, now time.Time) admi
 		return admission{}
 	}
 	fw.noteRefusal(x, full, now)
-	if x.Attempt.Upload != nil || x.Attempt.Claim.Rank == spill.Session {
+	if !x.HasBodyForRetry() || x.Attempt.Claim.Rank == spill.Session {
 		full.Gate.CountRejected()
 		return admission{}
 	}

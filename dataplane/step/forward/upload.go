@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"math"
-	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -36,10 +35,10 @@ const ReadBuffer = 16 << 10
 
 var errBodyTooLarge = errors.New("body larger than the route allows")
 
-// startUpload begins to send x.Body over x.conn. After that the request cannot be retried.
+// startUpload begins to send x.Body over x.conn. After that, only a wholly held body can be sent again.
 // responded says that the endpoint has begun to respond.
 func (fw *Forwarder) startUpload(x *exchange.Exchange, responded bool) {
-	u := &exchange.Upload{Done: make(chan struct{})}
+	u := newUpload(x)
 	to := x.Attempt.Conn
 	if responded {
 		u.SetResponseBegan()
@@ -71,12 +70,8 @@ func bodyError(err error) *problem.Error {
 	switch {
 	case errors.Is(err, errBodyTooLarge):
 		return new(problem.BodyTooLarge())
-	case errors.Is(err, exchange.ErrClientClosed):
-		return new(exchange.ClientClosed())
-	case errors.Is(err, errReadBody) && errors.Is(err, os.ErrDeadlineExceeded):
-		return problem.Invalid(408, "The request body did not arrive in time.")
-	case errors.Is(err, errReadBody):
-		return problem.Invalid(400, "The request body is malformed or incomplete.")
+	case errors.Is(err, exchange.ErrClientClosed), errors.Is(err, errReadBody):
+		return exchange.UnreadableBody(err)
 	}
 	return nil
 }
@@ -102,6 +97,10 @@ func (fw *Forwarder) checkPiece(
 	piece []byte,
 	readErr error,
 ) (trailers []message.Field, err error) {
+	if upload := x.Attempt.Upload; upload.IsFromMemory { // the body has been counted, checked and mirrored
+		upload.BodyRead.Store(len(x.HeldBody().Unread()) == 0)
+		return nil, readErr
+	}
 	x.Result.BytesIn += int64(len(piece))
 	x.Attempt.Mirror.Add(piece)
 	ended := errors.Is(readErr, io.EOF)

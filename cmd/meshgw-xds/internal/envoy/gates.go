@@ -51,6 +51,8 @@ func gates(onlyHTTPS, hasRestricted bool) (all []*route.Route) {
 	// These schemes authenticate a connection, which Envoy would reuse for other clients.
 	add("ntlm", false, header("authorization", contains("ntlm ")))
 	add("kerberos", false, header("authorization", contains("negotiate ")))
+	// A node gives such a body a length, without which some services read it as empty.
+	add("chunked", false, header(":method", regex("POST|PUT|PATCH")), not(header("content-length", regex(`\d+`))))
 	add("host", false, not(header(":authority", regex(plainHost))))
 	addWithRetry("path", not(header(":path", regex(plainTarget))))
 	// A node hides these cookies from all services.

@@ -78,9 +78,6 @@ func (r *Request) Scan(piece []byte) {
 	}
 }
 
-// Size returns the size of the scanned JSON in bytes.
-func (r *Request) Size() int64 { return r.scanned }
-
 // Model returns the model that the body or the path names. It returns the empty string if they name no model or
 // several models, or if the unread part of a JSON body could name another model.
 func (r *Request) Model(path string) string {
