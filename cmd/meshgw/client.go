@@ -53,7 +53,8 @@ func (t *clientFlags) client() (*api.Client, error) {
 		return nil, err
 	}
 	// The transport uses no proxy, because nodes reject a call without a token that has passed through one.
-	var transport http.RoundTripper = &http.Transport{TLSClientConfig: config, ExpectContinueTimeout: time.Second}
+	direct := &http.Transport{TLSClientConfig: config, ExpectContinueTimeout: time.Second}
+	var transport http.RoundTripper = &localAuth{next: direct, needsSecrets: t.needsSecrets}
 	transport = &silenceLimit{next: transport}
 	if isTerminal(os.Stderr) {
 		transport = waitingNote{next: transport, out: os.Stderr}
@@ -63,8 +64,6 @@ func (t *clientFlags) client() (*api.Client, error) {
 		if transport, err = newCommandAuth(transport, command); err != nil {
 			return nil, err
 		}
-	} else if token == "" {
-		transport = &localAuth{next: transport, needsSecrets: t.needsSecrets}
 	}
 	address := viaLoopback(cmp.Or(t.admin, os.Getenv("MESHGW_ADMIN"), api.DefaultURL))
 	c, err := api.New(address, token, &http.Client{Transport: transport})

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/url"
 	"os"
 	"strings"
 	"syscall"
@@ -43,7 +42,7 @@ If the node writes its access log to a file, it reopens that file.`,
 			return err
 		}
 		err = client.Reload(cmd.Context())
-		if _, unreachable := errors.AsType[*url.Error](err); unreachable && *pid > 0 {
+		if errors.Is(err, api.ErrUnreachable) && *pid > 0 {
 			printf(cmd.ErrOrStderr(), "%v\nsent SIGHUP instead: the log of the node has the result\n", err)
 			return syscall.Kill(*pid, syscall.SIGHUP)
 		}

@@ -151,7 +151,7 @@ func New(node Node, routes Routes, tokens Tokens, open bool, metrics prometheus.
 	s.SetTokens(tokens)
 	s.router = newRouter(s.calls(metrics), node)
 	s.handler = harden(requireAuth(&s.access, s.router, log, audit(log, s.router.mux)))
-	s.handler = probeWithOptions(s.handler)
+	s.handler = probeWithOptions(nameTokenFile(&s.access.local, s.handler))
 	return s
 }
 
@@ -201,7 +201,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeader,
 		BaseContext:       func(net.Listener) context.Context { return asked },
-		ErrorLog:          log.New(s.log, "", 0),
+		ErrorLog:          log.New(serverLog{s.log}, "", 0),
 	}
 	stopped := make(chan struct{})
 	unwatch := context.AfterFunc(ctx, func() {

@@ -98,8 +98,8 @@ func TestTheAdminListenerKnowsClientsByCertificate(t *testing.T) {
 	eventually(t, "the log says who", func() error {
 		return logged(a, `"by":"ops@127.0.0.1","method":"POST","path":"/v1/undrain","status":200`)
 	})
-	if out, err := w.try("meshgw", "status", "--admin", "https://127.0.0.1"+port); err == nil {
-		t.Errorf("a CA that nobody knows was believed: %s", out)
+	if out, err := w.try("meshgw", "status", "--admin", "https://127.0.0.1"+port, "--token", token); err == nil {
+		t.Errorf("a token was sent despite a CA that nobody knows: %s", out)
 	}
 	if strings.Contains(a.log.String(), token) {
 		t.Error("the log shows the token")

@@ -1,11 +1,17 @@
 package e2e
 
 import (
+	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/test/pki"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 // guarded is the arguments of a node with an admin token, which its local commands do not know.
@@ -67,4 +73,39 @@ func TestANodeStartsThoughItCannotWriteItsToken(t *testing.T) {
 	if resp.StatusCode != http.StatusOK {
 		t.Errorf("metrics: %s", resp.Status)
 	}
+}
+
+func TestCommandsOnTheMachineOfANodeReachItWhateverItsCertificateNames(t *testing.T) {
+	w := newWorld(t)
+	identity := pki.ForHosts(t, "eu-1.example.test")
+	cert := w.save("admin.pem", identity.CertPEM())
+	key := w.save("admin-key.pem", identity.KeyPEM())
+	a := w.start("a", append(w.guarded(), "--admin-tls-cert", cert, "--admin-tls-key", key)...)
+	addr := a.listen.Admin
+	_, port, _ := net.SplitHostPort(addr)
+	for _, address := range []string{addr, "https://" + addr, "https://localhost:" + port} {
+		w.run("meshgw", "status", "--admin", address)
+		w.run("meshgw", "reload", "--admin", address, "--ca", cert)
+		w.run("meshgw", "backup", "save", filepath.Join(w.dir, "mesh.backup"), "--admin", address)
+	}
+	settings := w.save("meshgw.yaml",
+		fmt.Appendf(nil, "listen: {admin: %q}\nadmin: {tls: {cert: %q, key: %q}}\n", addr, cert, key))
+	if out := w.run("meshgw", "reload", "--config", settings); !strings.Contains(out, "reloaded") {
+		t.Errorf("reload: %s", out)
+	}
+	if log := a.log.String(); strings.Contains(log, "handshake error") || strings.Contains(log, "request rejected") {
+		t.Errorf("the log blames a command:\n%s", log)
+	}
+}
+
+func TestReloadSendsASignalIfItCannotReachTheNode(t *testing.T) {
+	w := newWorld(t)
+	a := w.start("a", w.guarded()...)
+	w.save("tokens", []byte("ops write the-new-token-of-the-operators\n"))
+	// The handshake fails, because the port has no TLS.
+	w.run("meshgw", "reload", "--admin", "https://"+a.listen.Admin, "--pid", strconv.Itoa(a.cmd.Process.Pid))
+	poll.Until(t, "the node accepts the new token", func() bool {
+		_, err := w.try("meshgw", "status", "--admin", a.listen.Admin, "--token", "the-new-token-of-the-operators")
+		return err == nil
+	})
 }
