@@ -32,7 +32,7 @@ func (s *Server) Publish(table *routetable.Table, t *Trial) {
 	}
 }
 
-// RefreshEndpoints has endpoint sets and secrets read again, within pause.Interval.
+// RefreshEndpoints has endpoint sets, drains and secrets read again, within pause.Interval.
 func (s *Server) RefreshEndpoints() { s.regions.MarkOutdated() }
 
 // ReloadUpstreamTLS reads the CA files and client certificates of the upstreams again, and replaces the endpoints whose

@@ -84,6 +84,7 @@ func TestABackupRestoresEverySavedStateExceptNodeKeysRetiredKeysAndAdminTokens(t
 		endpointsets.StateName: []byte("marked-set"),
 		bans.StateName:         []byte("marked-ban"),
 		"maintenance":          []byte("marked.test"),
+		"endpoint-drains":      []byte("marked-drain"),
 	}
 	var b *backup.Backup
 	whileRunning(t, old, func(n *Node) {
@@ -93,6 +94,8 @@ func TestABackupRestoresEverySavedStateExceptNodeKeysRetiredKeysAndAdminTokens(t
 		askNode(t, admin+"/v1/endpoint-sets", `{"name": "marked-set", "addresses": ["127.0.0.1:1"]}`)
 		askNode(t, admin+"/v1/bans", `{"cidr": "192.0.2.1", "for": "1h", "reason": "marked-ban"}`)
 		askNode(t, admin+"/v1/features/maintenance/on", `{"host": "marked.test"}`)
+		askNode(t, admin+"/v1/routes", `{"upstreams": [{"name": "shop", "endpoints": ["http://127.0.0.1:1"]}]}`)
+		askNode(t, admin+"/v1/endpoints/drain", `{"url": "http://127.0.0.1:1", "reason": "marked-drain"}`)
 		markers[limits.StateName] = n.limitState.MeshSecret()
 		for _, row := range encryptedRows(n) {
 			if row.Backup == saved.BackedUp {

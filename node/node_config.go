@@ -96,6 +96,7 @@ func (n *Node) planeConfig() dataplane.Config {
 		Banned:           n.bans.Contains,
 		StoredTenants:    n.tenants.ForRequests(),
 		EndpointSets:     n.sets,
+		EndpointDrains:   n.drains.Current,
 		Secrets:          n.secrets.Find,
 		DrainFinish:      live.Drain.FinishIn,
 		Traffic:          n.observability.Traffic,

@@ -17,10 +17,11 @@ func (n *Node) secretsChanged() {
 	n.tableListeners.Sync() // a listener may have waited for its certificate
 }
 
-// useFetched returns when requests obey the route table and the bans that a restarted node has fetched.
+// useFetched returns when requests obey the route table, the bans and the drains that a restarted node has fetched.
 func (n *Node) useFetched() {
 	n.routes.CatchUp()
 	n.bans.Enforce()
+	n.publishTables()
 }
 
 // useStates puts the states that a starting node has fetched into use, without the usual delay. It returns why
@@ -33,6 +34,7 @@ func (n *Node) useStates() string {
 
 // tableServed passes a new table to the data plane and reports its version.
 func (n *Node) tableServed() {
+	n.drains.FollowTable()
 	n.publishTables()
 	n.tableListeners.Sync()
 	n.automatic.SetTable(n.routes.Table())

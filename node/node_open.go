@@ -86,6 +86,7 @@ func (n *Node) open() error {
 		return err
 	}
 
+	n.drains.FollowTable() // the route file may have removed endpoints
 	n.statements.ApplyOwnQuotas()
 	n.createDataPlane()
 	n.startup = startup.New(startup.Config{
@@ -138,6 +139,7 @@ func (n *Node) openTable() (err error) {
 		Lacks:         tableNode{n}.Lacks,
 		Secret:        func() *quota.Secret { return n.limiter.Secret() },
 		StoredTenants: n.tenants,
+		IsDrained:     func(upstream, url string) bool { return n.drains.IsDrained(upstream, url) },
 	}, self.Dir, self.Log)
 	if err != nil {
 		return err
@@ -190,6 +192,7 @@ func (n *Node) loadStates() (err error) {
 		return err
 	}
 	n.sets = endpointsets.New(cfg.Node.Name, cfg.Node.Region, self.Now, func() { n.plane.RefreshEndpoints() })
+	n.drains = newEndpointDrains(n)
 	n.secrets = secrets.New(self.HasKeyring, self.Now, n.tablesInService, n.secretsChanged)
 	n.tickets = rotating.New(rotating.Config{
 		Name:     ticketKeysState,

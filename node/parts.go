@@ -32,6 +32,7 @@ func (n *Node) earlyParts(enrollment part.Part) []part.Part {
 		n.limitState.Books().Part(),
 		n.bans.Part(n.calls.Confirming()),
 		n.sets.Part(n.self.Log),
+		n.drains.Part(),
 		secrets.Admin{Secrets: n.secrets, Routes: n.routes, Mesh: n.calls.Confirming()}.Part(),
 		n.tenants.Part(),
 		n.tokens.Part(),

@@ -275,6 +275,9 @@ func firstDifference(got, want string) error {
 	return fmt.Errorf("line %d differs: got\n%s\nwant\n%s", i+1, around(gotLines), around(wantLines))
 }
 
+// unreleasedStates are the saved states that no sample has yet. Their packages have samples of their own.
+var unreleasedStates = []string{"admin-tokens", "endpoint-drains"}
+
 // dump returns all that a node has read from its data directory, as JSON.
 func (s sample) dump(t *testing.T, n *Node) string {
 	t.Helper()
@@ -323,6 +326,7 @@ func (s sample) dump(t *testing.T, n *Node) string {
 	if s.name == "0.3.0" { // a node gives random IDs to the entries of that release
 		dumpedAbove = append(dumpedAbove, endpointsets.StateName, secrets.StateName)
 	}
+	dumpedAbove = append(dumpedAbove, unreleasedStates...)
 	digests := map[string]string{}
 	for _, row := range n.States().Replicated() {
 		if (row.File != nil || row.Name == meshroutes.StateName) && !slices.Contains(dumpedAbove, row.Name) {

@@ -12,6 +12,7 @@ import (
 	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/certificates"
+	"github.com/meshgw/meshgw/node/endpointdrains"
 	"github.com/meshgw/meshgw/node/endpointsets"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/limits/books"
@@ -46,6 +47,7 @@ var emptyRows = map[string]func(node string) saved.Row{
 		sets := endpointsets.New(node, "", time.Now, func() {})
 		return saved.Row{State: sets, File: sets.File}
 	},
+	endpointdrains.StateName: func(string) saved.Row { return endpointdrains.EmptyRow() },
 	secrets.StateName: func(string) saved.Row {
 		all := secrets.New(nil, time.Now, nil, func() {})
 		return saved.Row{State: all, File: all.File}

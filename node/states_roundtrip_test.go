@@ -199,6 +199,7 @@ func generators() map[string]generator {
 		secrets.StateName:      ofOwnedMap,
 		tenants.StateName:      ofOwnedMap,
 		"maintenance":          ofOwnedMap,
+		"endpoint-drains":      ofOwnedMap,
 		"region-drains":        ofOwnedMap,
 		"cache-purges":         ofOwnedMap,
 		certificates.StateName: {write: writeCertificate},

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/test/poll"
 )
 
@@ -125,4 +126,41 @@ func (f *feeder) get(t *testing.T, path string) string {
 		t.Fatal(err)
 	}
 	return string(body)
+}
+
+func TestClientsFollowTheDrainOfAnEndpoint(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, "node", "eu")
+	table := `{upstreams: [{name: orders, protocol: h2c, endpoints: ` + endpoints(startServers(t, "eu-1", "eu-2")) + `}]}`
+	n.Apply(table)
+	upstreams, err := n.Admin.Upstreams(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := dial(t, "xds:///orders", "eu", startFeeder(t, n, "--upstreams", "orders").address)
+	awaitServers := func(want int) {
+		t.Helper()
+		poll.Until(t, fmt.Sprintf("%d servers get calls", want), func() bool {
+			servers := map[string]bool{}
+			for range 50 {
+				name, err := call(c)
+				if err != nil {
+					t.Fatal(err)
+				}
+				servers[name] = true
+			}
+			return len(servers) == want
+		})
+	}
+	awaitServers(2)
+	scope := api.EndpointScope{URL: upstreams[0].Endpoints[0].URL}
+	if _, err := n.Admin.DrainEndpoint(t.Context(), api.EndpointDrainRequest{EndpointScope: scope}, false); err != nil {
+		t.Fatal(err)
+	}
+	n.Apply(table)
+	awaitServers(1)
+	if _, err := n.Admin.UndrainEndpoint(t.Context(), scope); err != nil {
+		t.Fatal(err)
+	}
+	awaitServers(2)
 }

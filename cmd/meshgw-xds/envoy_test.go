@@ -273,3 +273,32 @@ func BenchmarkRealEnvoyChange(b *testing.B) {
 		})
 	}
 }
+
+func TestRealEnvoyFollowsTheDrainOfAnEndpoint(t *testing.T) {
+	t.Parallel()
+	envoytest.Program(t)
+	n := startNodeForEnvoy(t, "a", "eu")
+	first, second := startService(t, "first"), startService(t, "second")
+	table := fmt.Sprintf("upstreams: [{name: app, endpoints: [%q, %q]}]\nroutes: [{name: open, upstream: app}]", first.URL, second.URL)
+	n.Apply(table)
+	envoy := startEnvoy(t, startFeeder(t, n, "--envoy"))
+	envoy.await(t, get("/"), "first", true)
+	scope := api.EndpointScope{URL: first.URL}
+	if _, err := n.Admin.DrainEndpoint(t.Context(), api.EndpointDrainRequest{EndpointScope: scope}, false); err != nil {
+		t.Fatal(err)
+	}
+	n.Apply(table)
+	poll.Until(t, "only the other endpoint gets requests", func() bool {
+		for range 50 {
+			if get("/").send(envoy.address).Service != "second" {
+				return false
+			}
+		}
+		return true
+	})
+	envoy.await(t, get("/"), "second", true)
+	if _, err := n.Admin.UndrainEndpoint(t.Context(), scope); err != nil {
+		t.Fatal(err)
+	}
+	envoy.await(t, get("/"), "first", true)
+}

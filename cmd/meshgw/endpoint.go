@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -20,113 +18,246 @@ import (
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/text/printable"
 	"github.com/meshgw/meshgw/internal/text/prose"
-	"github.com/meshgw/meshgw/routetable"
-	"github.com/meshgw/meshgw/routetable/routefile"
 )
 
 func endpointCommand() *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use:     "endpoint",
 		Short:   "Drain an endpoint on all nodes, for example to restart it",
-		Example: "  meshgw endpoint drain http://10.0.1.10:8080\n  meshgw endpoint undrain http://10.0.1.10:8080",
-	}, endpointDrainCommand(), endpointUndrainCommand())
+		Example: "  meshgw endpoint drain http://10.0.1.10:8080\n  meshgw endpoint drains\n  meshgw endpoint undrain http://10.0.1.10:8080",
+	}, endpointDrainCommand(), endpointUndrainCommand(), endpointDrainsCommand())
 }
 
 func endpointDrainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain URL",
 		Short: "Drain an endpoint and wait until it can be stopped",
-		Long: `drain sets the endpoint's weight to 0 in every upstream that lists it. It then waits until
+		Long: `drain takes the endpoint out of use in every upstream that lists it. It then waits until
 all nodes have applied this change and have no open requests, tunnels or TCP connections to
 the endpoint. It prints a warning if an upstream has no other healthy endpoint.
+
+The drain lasts until you run 'meshgw endpoint undrain', or remove the endpoint from the
+route table. Other changes of the table and rollbacks do not end it.
 
 With --keep-sessions, the endpoint gets no new clients, but clients with a sticky session
 keep using it. The command then only waits until all nodes have applied the change. Run
 drain again without the flag before you stop the endpoint.
 
 The exit code is 0 if you can stop the endpoint without losing a request or, with
---keep-sessions, if it gets no new clients. The exit code is 1 if --timeout passes first.
-The output then lists the nodes that still send requests or do not respond.`,
-		Example: "  meshgw endpoint drain http://10.0.1.10:8080 && ssh 10.0.1.10 systemctl restart orders\n  meshgw endpoint drain http://10.0.1.10:8080 --timeout 10m\n  meshgw endpoint drain http://10.0.1.10:8080 --keep-sessions",
+--keep-sessions, if it gets no new clients. The exit code is 1 if --timeout passes first,
+or if upstreams outside --upstream still use the endpoint. The output then lists the nodes
+or upstreams that may still send requests, and the drain stays in effect.`,
+		Example: "  meshgw endpoint drain http://10.0.1.10:8080 && ssh 10.0.1.10 systemctl restart orders\n  meshgw endpoint drain http://10.0.1.10:8080 --timeout 10m -m \"new disk\"\n  meshgw endpoint drain http://10.0.1.10:8080 --keep-sessions",
 		Args:    cobra.ExactArgs(1),
 	}
+	var ask api.EndpointDrainRequest
 	timeout := cmd.Flags().Duration("timeout", time.Minute, "how long to wait")
-	keepSessions := cmd.Flags().Bool("keep-sessions", false,
+	cmd.Flags().BoolVar(&ask.KeepSessions, "keep-sessions", false,
 		"send the endpoint no new clients, but let clients with a sticky session keep using it")
+	cmd.Flags().StringSliceVar(&ask.Upstreams, "upstream", nil,
+		"drain the endpoint only for the upstream with this `NAME`; can be repeated")
+	cmd.Flags().StringVarP(&ask.Reason, "message", "m", "", "reason, shown by endpoint drains and the doctor")
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		if all, err := client.Upstreams(cmd.Context()); err == nil {
-			for _, upstream := range servedOnlyBy(all, args[0]) {
-				effect := "answers 503"
-				unit := "requests"
-				if slices.ContainsFunc(all, func(u api.Upstream) bool { return u.Name == upstream && u.TCP }) {
-					effect = "closes new connections"
-					unit = "connections"
-				}
-				printf(
-					cmd.ErrOrStderr(),
-					"WARNING: %s is the last healthy endpoint of upstream %s, which %s from now on.\nTo send %s to it again: meshgw endpoint undrain %s\n",
-					args[0],
-					upstream,
-					effect,
-					unit,
-					printable.ShellWord(args[0]),
-				)
-			}
+		ask.URL = args[0]
+		if err := checkUpstreamsFlag(cmd, ask.Upstreams); err != nil {
+			return err
 		}
-		version, err := setWeight(cmd.Context(), client, args[0], weightChange{
-			verb:         "drain",
-			weightIn:     func(string) *int { return new(int) },
-			keepSessions: *keepSessions,
-		}, cmd.ErrOrStderr())
+		warnIfLastHealthy(cmd.Context(), cmd.ErrOrStderr(), client, ask.EndpointScope)
+		version, err := beginDrain(cmd.Context(), cmd.ErrOrStderr(), client, ask)
 		if err != nil {
 			return err
 		}
-		return waitDrained(cmd.Context(), cmd.OutOrStdout(), client, args[0], version, *keepSessions, *timeout)
+		return waitDrained(cmd.Context(), cmd.OutOrStdout(), client, ask.URL, version, ask.KeepSessions, *timeout)
 	})
+}
+
+// checkUpstreamsFlag keeps a script's empty variable from selecting all upstreams.
+func checkUpstreamsFlag(cmd *cobra.Command, upstreams []string) error {
+	if len(upstreams) == 0 {
+		return checkUpstreamFlag(cmd, "")
+	}
+	return checkUpstreamFlag(cmd, slices.Min(upstreams))
+}
+
+// isSelected reports whether the flag --upstream, whose value is nil if it is absent, selects an upstream.
+func isSelected(upstreams []string, name string) bool {
+	return upstreams == nil || slices.Contains(upstreams, name)
+}
+
+func warnIfLastHealthy(ctx context.Context, warn io.Writer, client *api.Client, scope api.EndpointScope) {
+	all, _ := client.Upstreams(ctx) // the drain reports an unreachable node
+	all = slices.DeleteFunc(all, func(u api.Upstream) bool { return !isSelected(scope.Upstreams, u.Name) })
+	for _, upstream := range servedOnlyBy(all, scope.URL) {
+		effect := "answers 503"
+		unit := "requests"
+		if slices.ContainsFunc(all, func(u api.Upstream) bool { return u.Name == upstream && u.TCP }) {
+			effect = "closes new connections"
+			unit = "connections"
+		}
+		const format = "WARNING: %s is the last healthy endpoint of upstream %s, which %s from now on.\n" +
+			"To send %s to it again: meshgw endpoint undrain %s\n"
+		printf(warn, format, scope.URL, upstream, effect, unit, printable.ShellWord(scope.URL))
+	}
+}
+
+const drainInTableWarning = "warning: a node runs meshgw 0.10.0, so this drain is the weight 0 in the route table. " +
+	"A rollback, or a route file that has the endpoint, ends it.\n"
+
+// beginDrain drains an endpoint, and returns the version of the route table at that time. A node of 0.10.0 knows a
+// drain only as the weight 0, so the table is changed instead while the mesh has such a member.
+func beginDrain(
+	ctx context.Context, warn io.Writer, client *api.Client, ask api.EndpointDrainRequest,
+) (version uint64, err error) {
+	c, err := client.DrainEndpoint(ctx, ask, false)
+	if p, ok := errors.AsType[*api.Problem](err); ok && (p.IsTooOld() || p.Status == http.StatusConflict) {
+		version, err = setWeight(ctx, client, ask.URL, weightChange{
+			verb:         "drain",
+			upstreams:    ask.Upstreams,
+			weightIn:     func(string) *int { return new(int) },
+			keepSessions: ask.KeepSessions,
+		}, warn)
+		if err == nil {
+			printf(warn, drainInTableWarning)
+		}
+		return version, err
+	}
+	if err != nil {
+		return 0, err
+	}
+	printEditWarnings(warn, c.Warnings)
+	if len(c.UsedBy) > 0 {
+		return 0, fmt.Errorf("%s is drained for %s, but cannot be stopped, because other upstreams still use it: %s",
+			ask.URL, strings.Join(ask.Upstreams, ", "), strings.Join(c.UsedBy, ", "))
+	}
+	return c.RoutesVersion, nil
+}
+
+func endpointUndrainCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "undrain URL",
+		Short: "Put a drained endpoint back into rotation",
+		Long: `undrain ends all drains of the endpoint, which then has the weight of the route table.
+If that weight is 0, undrain also changes the table, and restores the previous weight from
+the history.
+
+With --upstream, a drain that was made for all upstreams stays, and the exit code is 1.`,
+		Example: "  meshgw endpoint undrain http://10.0.1.10:8080\n  meshgw endpoint undrain http://10.0.1.10:8080 --weight 50",
+		Args:    cobra.ExactArgs(1),
+	}
+	var scope api.EndpointScope
+	weight := cmd.Flags().Int("weight", 0,
+		"write the weight `N` into the route table (default: the weight before the drain)")
+	cmd.Flags().StringSliceVar(&scope.Upstreams, "upstream", nil,
+		"end only the drain that was made for the upstream with this `NAME`; can be repeated")
+	return withClient(cmd, func(client *api.Client, args []string) error {
+		scope.URL = args[0]
+		if err := checkUpstreamsFlag(cmd, scope.Upstreams); err != nil {
+			return err
+		}
+		if cmd.Flags().Changed("weight") && *weight < 1 {
+			return fmt.Errorf("%w: --weight %d: must be at least 1", errUsage, *weight)
+		}
+		if err := endDrain(cmd.Context(), cmd.ErrOrStderr(), client, scope, *weight); err != nil {
+			return err
+		}
+		return printWeights(cmd.Context(), cmd.OutOrStdout(), client, scope)
+	})
+}
+
+// endDrain ends the drains of both kinds. The weight is set first, so that the endpoint never gets more requests than
+// were asked for. A weight of zero means the weight before the drain.
+func endDrain(ctx context.Context, warn io.Writer, client *api.Client, scope api.EndpointScope, weight int) error {
+	unlisted := restoreWeight(ctx, warn, client, scope, weight)
+	if unlisted != nil && !errors.Is(unlisted, errNoEndpoint) {
+		return unlisted
+	}
+	if unlisted != nil && len(scope.Upstreams) > 1 {
+		return unlisted // one wrong name must not end the drains of the other upstreams
+	}
+	c, err := client.UndrainEndpoint(ctx, scope)
+	if p, ok := errors.AsType[*api.Problem](err); ok && p.IsTooOld() {
+		return unlisted
+	}
+	switch {
+	case err != nil:
+		return err
+	case len(c.Remaining) > 0:
+		return fmt.Errorf("%s stays drained, because %s has drained it for all upstreams. To end that drain: "+
+			"meshgw endpoint undrain %s", scope.URL, c.Remaining[0].By, printable.ShellWord(scope.URL))
+	case len(c.Drains) == 0:
+		return unlisted
+	case len(c.Unconfirmed) > 0:
+		const format = "warning: the change is saved, but not confirmed by %s. " +
+			"An unreachable node applies it when it reconnects.\n"
+		printf(warn, format, strings.Join(c.Unconfirmed, ", "))
+	}
+	return nil
 }
 
 const unknownWeightWarning = "warning: the history does not have the endpoint's previous weight in upstream %s, " +
 	"so it gets the default weight.\nTo set one weight in all upstreams: meshgw endpoint undrain %s --weight N\n"
 
-func endpointUndrainCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "undrain URL",
-		Short:   "Put a drained endpoint back into rotation with its previous weight",
-		Example: "  meshgw endpoint undrain http://10.0.1.10:8080\n  meshgw endpoint undrain http://10.0.1.10:8080 --weight 50",
-		Args:    cobra.ExactArgs(1),
-	}
-	weight := cmd.Flags().Int("weight", 0,
-		"weight `N` relative to the other endpoints (default: the weight before the drain)")
-	return withClient(cmd, func(client *api.Client, args []string) error {
-		weightIn := func(string) *int { return weight }
-		if !cmd.Flags().Changed("weight") {
-			before, unknown, err := weightsBeforeDrain(cmd.Context(), client, args[0])
-			if err != nil {
-				return err
-			}
-			for _, upstream := range unknown {
-				printf(cmd.ErrOrStderr(), unknownWeightWarning, upstream, printable.ShellWord(args[0]))
-			}
-			weightIn = func(upstream string) *int { return before[upstream] }
-		} else if *weight < 1 {
-			return fmt.Errorf("%w: --weight %d: must be at least 1", errUsage, *weight)
-		}
-		change := weightChange{verb: "undrain", weightIn: weightIn}
-		version, err := setWeight(cmd.Context(), client, args[0], change, cmd.ErrOrStderr())
+// restoreWeight writes a weight into the route table. If weight is zero, it only replaces the weights 0 there.
+func restoreWeight(ctx context.Context, warn io.Writer, client *api.Client, scope api.EndpointScope, weight int) error {
+	change := weightChange{verb: "undrain", upstreams: scope.Upstreams, weightIn: func(string) *int { return &weight }}
+	if weight == 0 {
+		before, unknown, err := weightsBeforeDrain(ctx, client, scope.URL)
 		if err != nil {
 			return err
 		}
-		all, err := client.Upstreams(cmd.Context())
-		for _, u := range all {
-			for _, e := range u.Endpoints {
-				if isSameEndpoint(e.URL, args[0]) {
-					printf(cmd.OutOrStdout(), "%s has weight %d in version %d, upstream %s\n",
-						args[0], e.Weight, version, u.Name)
-				}
+		for _, upstream := range unknown {
+			if isSelected(scope.Upstreams, upstream) {
+				printf(warn, unknownWeightWarning, upstream, printable.ShellWord(scope.URL))
 			}
 		}
-		return err
-	})
+		change.weightIn = func(upstream string) *int { return before[upstream] }
+		change.onlyFromZero = true
+	}
+	_, err := setWeight(ctx, client, scope.URL, change, warn)
+	return err
+}
+
+func printWeights(ctx context.Context, w io.Writer, client *api.Client, scope api.EndpointScope) error {
+	status, err := client.Status(ctx)
+	for _, u := range status.Upstreams {
+		for _, e := range u.Endpoints {
+			if isSameEndpoint(e.URL, scope.URL) && isSelected(scope.Upstreams, u.Name) {
+				const format = "%s has weight %d in version %d, upstream %s\n"
+				printf(w, format, scope.URL, e.Weight, status.Routes.Version, u.Name)
+			}
+		}
+	}
+	return err
+}
+
+func endpointDrainsCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "drains",
+		Short:   "List the drains of endpoints",
+		Long:    "The list does not include endpoints that have the weight 0 in the route table.",
+		Example: "  meshgw endpoint drains\n  meshgw endpoint drains -o json",
+		Args:    cli.NoArgs,
+	}
+	return withResult(cmd, (*api.Client).EndpointDrains, printEndpointDrains)
+}
+
+func printEndpointDrains(w io.Writer, all []api.EndpointDrain) error {
+	if len(all) == 0 {
+		printf(w, "there are no drains of endpoints\n")
+		return nil
+	}
+	t := newTable(w)
+	printf(t, "ENDPOINT\tUPSTREAM\tSTATE\tSINCE\tBY\tREASON\n")
+	for _, d := range all {
+		state := "drained"
+		if d.KeepSessions {
+			state = "sessions only"
+		}
+		upstream := cmp.Or(d.Upstream, "(all)")
+		since := d.Since.Local().Format(time.DateTime)
+		printf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", d.URL, upstream, state, since, orDash(d.By), orDash(d.Reason))
+	}
+	return t.Flush()
 }
 
 // servedOnlyBy returns the upstreams whose other endpoints are all out of service. It leaves out
@@ -154,138 +285,6 @@ func servedOnlyBy(all []api.Upstream, endpoint string) (names []string) {
 
 func isSameEndpoint(a, b string) bool { return strings.TrimRight(a, "/") == strings.TrimRight(b, "/") }
 
-// weightChange is what drain or undrain does to an endpoint.
-type weightChange struct {
-	verb         string // the name of the change in the history
-	weightIn     func(upstream string) *int
-	keepSessions bool // applies to the upstreams that have sticky sessions
-}
-
-const (
-	maxEditAttempts = 20                     // enough for a deployment that drains many endpoints at once
-	maxEditPause    = 250 * time.Millisecond // pauses are random, so that concurrent commands take turns
-	maxSpreadTime   = 3 * time.Second        // how long an edit may take to reach the nodes that respond
-)
-
-// setWeight changes the weight of an endpoint in all upstreams, and returns the new
-// version of the route table. Warnings of the node are printed to warn. After a concurrent edit, it starts again
-// from the new table. An edit at another node can overwrite the change after it was accepted, so the table is read
-// once more when the nodes agree.
-func setWeight(
-	ctx context.Context,
-	client *api.Client,
-	endpoint string,
-	change weightChange,
-	warn io.Writer,
-) (version uint64, err error) {
-	for range maxEditAttempts {
-		edit, err := planWeightEdit(ctx, client, endpoint, change)
-		if err != nil {
-			return 0, err
-		}
-		if version > 0 && edit.changesNothing {
-			return version, nil
-		}
-		applied, err := client.Apply(ctx, edit.doc, edit.options)
-		printEditWarnings(warn, applied.Warnings)
-		problem, isProblem := errors.AsType[*api.Problem](err)
-		switch {
-		case isProblem && problem.Status == http.StatusPreconditionFailed:
-			loop.Pause(ctx, rand.N(maxEditPause))
-		case err != nil || applied.ID == "":
-			return applied.Version, err
-		default:
-			version = applied.Version
-			awaitAgreement(ctx, client, endpoint, version)
-		}
-	}
-	return 0, fmt.Errorf("the route table changed during each of %d attempts", maxEditAttempts)
-}
-
-// awaitAgreement waits until the nodes that respond serve version and give the endpoint the same weight. It gives up
-// after maxSpreadTime or an error.
-func awaitAgreement(ctx context.Context, client *api.Client, endpoint string, version uint64) {
-	ctx, cancel := context.WithTimeout(ctx, maxSpreadTime)
-	defer cancel()
-	for {
-		use, err := client.EndpointUse(ctx, endpoint)
-		differs := func(n api.NodeUse) bool {
-			first := use.Nodes[0]
-			return n.RoutesVersion < version || n.Weight != first.Weight || n.KeepsSessions != first.KeepsSessions
-		}
-		if err != nil || !slices.ContainsFunc(use.Nodes, differs) || !loop.Pause(ctx, idleStep) {
-			return
-		}
-	}
-}
-
-// weightEdit is a weightChange for one version of the route table. A node rejects it with status 412 if the table has
-// changed since.
-type weightEdit struct {
-	doc            []byte
-	options        api.ApplyOptions
-	changesNothing bool
-}
-
-// planWeightEdit reads the route table, and returns the edit that applies change to it.
-func planWeightEdit(
-	ctx context.Context,
-	client *api.Client,
-	endpoint string,
-	change weightChange,
-) (*weightEdit, error) {
-	doc, etag, err := client.Document(ctx, "", true)
-	if err != nil {
-		return nil, err
-	}
-	file, err := routefile.Decode(nil, routefile.Source{Data: doc})
-	if err != nil {
-		return nil, fmt.Errorf("read the route table: %w", err)
-	}
-	var changed routetable.Spec
-	var others []string
-	anyKept := false
-	changesNothing := true
-	for _, u := range file.Spec.Upstreams {
-		found := false
-		keep := change.keepSessions && u.Balance != nil && u.Balance.Sticky != nil
-		for i := range u.Endpoints {
-			if e := &u.Endpoints[i]; isSameEndpoint(e.URL, endpoint) {
-				weight := change.weightIn(u.Name)
-				changesNothing = changesNothing && reflect.DeepEqual(e.Weight, weight) && e.KeepSessions == keep
-				e.Weight = weight
-				e.KeepSessions = keep
-				found = true
-			} else if !slices.Contains(others, e.URL) {
-				others = append(others, e.URL)
-			}
-		}
-		if found {
-			changed.Upstreams = append(changed.Upstreams, u)
-			anyKept = anyKept || keep
-		}
-	}
-	if len(changed.Upstreams) == 0 {
-		const most = 10
-		if more := len(others) - most; more > 0 {
-			others = append(others[:most], fmt.Sprintf("and %d more", more))
-		}
-		return nil, fmt.Errorf("no upstream has an endpoint %s; there are: %s",
-			endpoint, cmp.Or(strings.Join(others, ", "), "none"))
-	}
-	if change.keepSessions && !anyKept {
-		return nil, fmt.Errorf(
-			"%s has no sessions to keep, because none of its upstreams has balance.sticky: drain it without --keep-sessions",
-			endpoint,
-		)
-	}
-	if doc, err = routefile.EncodeYAML(&changed); err != nil {
-		return nil, err
-	}
-	options := api.ApplyOptions{IfMatch: etag, Message: change.verb + " " + endpoint}
-	return &weightEdit{doc: doc, options: options, changesNothing: changesNothing}, nil
-}
-
 func printEditWarnings(warn io.Writer, warnings []api.Mistake) {
 	for _, w := range warnings {
 		if w.Object != "" {
@@ -301,7 +300,7 @@ const (
 )
 
 // waitDrained waits until no node uses the endpoint, and prints the nodes that still do. version
-// is the table that drains the endpoint. With keepSessions, the requests of sticky clients don't count.
+// is the table at the time of the drain. With keepSessions, the requests of sticky clients don't count.
 func waitDrained(
 	ctx context.Context,
 	w io.Writer,
@@ -320,6 +319,7 @@ func waitDrained(
 			return err
 		}
 		failure := "cannot be stopped yet"
+		hasSessions := slices.ContainsFunc(use.Nodes, func(n api.NodeUse) bool { return n.KeepsSessions })
 		if keepSessions {
 			failure = "may still get new clients"
 			for i := range use.Nodes {
@@ -341,11 +341,16 @@ func waitDrained(
 			printed = text
 			idleSince = time.Time{}
 		case keepSessions:
+			sessions := "Its sticky sessions go on."
+			if !hasSessions {
+				sessions = "Another drain or its weight in the route table has already ended its sticky sessions."
+			}
 			printf(
 				w,
-				"%s gets no new clients (%s checked). Its sticky sessions go on.\nBefore you stop it, run: meshgw endpoint drain %s\n",
+				"%s gets no new clients (%s checked). %s\nBefore you stop it, run: meshgw endpoint drain %s\n",
 				endpoint,
 				prose.Count(len(use.Nodes), "node"),
+				sessions,
 				printable.ShellWord(endpoint),
 			)
 			return nil

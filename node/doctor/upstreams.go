@@ -29,6 +29,7 @@ func (r Survey) upstreams(routes []*routeShares) api.Check {
 		u.outOfService(),
 		r.reuseFailures(),
 		r.closedRegions(),
+		r.reported("endpoint_drain_forgotten"),
 	)
 	for _, f := range found {
 		if isBrokenByChange(f, routes) {
@@ -37,7 +38,8 @@ func (r Survey) upstreams(routes []*routeShares) api.Check {
 			c.Findings = append(c.Findings, f)
 		}
 	}
-	c.Notes = slices.Concat(r.drainedRegions(), c.Notes, u.withoutFailover(), r.withoutChecks())
+	drains := slices.Concat(r.drainedRegions(), r.reported("endpoint_drained"))
+	c.Notes = slices.Concat(drains, c.Notes, u.withoutFailover(), r.withoutChecks())
 	return c
 }
 

@@ -40,3 +40,17 @@ routes: [{name: shop, upstream: shop}]`, endpoint)
 		}
 	}
 }
+
+func TestAnApplyThatLeavesOnlyDrainedEndpointsSaysSo(t *testing.T) {
+	t.Parallel()
+	r := openIn(t, "", fakeNode{})
+	r.cfg.IsDrained = func(_, url string) bool { return url == "http://192.0.2.2" }
+	for _, endpoints := range []string{`"http://192.0.2.1", "http://192.0.2.2"`, `"http://192.0.2.2"`} {
+		file := fmt.Appendf(nil, "upstreams: [{name: shop, endpoints: [%s]}]", endpoints)
+		applied, err := r.Apply(t.Context(), file, api.ApplyOptions{})
+		warns := strings.Contains(fmt.Sprint(applied.Warnings), "all endpoints of upstream shop are drained")
+		if err != nil || warns == strings.Contains(endpoints, "192.0.2.1") {
+			t.Errorf("%s: got the warnings %v and %v", endpoints, applied.Warnings, err)
+		}
+	}
+}

@@ -71,6 +71,8 @@ type Config struct {
 	Secret func() *quota.Secret
 
 	StoredTenants StoredTenants // if nil, there are none
+	// IsDrained reports whether a drain outside the table applies to an endpoint. If it is nil, there are none.
+	IsDrained func(upstream, url string) bool
 }
 
 // served is the table in service.
@@ -87,6 +89,9 @@ func Open(cfg Config, dir *datadir.Dir, log zerolog.Logger) (*Routes, error) {
 		own := new(quota.Secret)
 		_, _ = rand.Read(own[:]) // never fails
 		cfg.Secret = func() *quota.Secret { return own }
+	}
+	if cfg.IsDrained == nil {
+		cfg.IsDrained = func(string, string) bool { return false }
 	}
 	r := &Routes{
 		cfg:     cfg,

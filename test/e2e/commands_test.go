@@ -115,6 +115,7 @@ func TestEveryCommandOfAFindingWorksAsPrinted(t *testing.T) {
 				"meshgw status --upstream ": "orders", "ip route get ": "127.0.0.1", "meshgw trace ": id, "meshgw undrain ": "b",
 				"meshgw routes validate ": wrong, "meshgw routes diff ": other, "meshgw endpoint-set remove ": "left.behind --region default",
 				"meshgw routes undo ": "1 --dry-run", "meshgw region undrain ": "default",
+				"meshgw endpoint undrain ": urls[0],
 			}) {
 				a.works(line)
 			}

@@ -98,3 +98,39 @@ routes: [{name: forum, upstream: forum}]
 		t.Errorf("without sticky sessions: exit %d, %s", exitCode(err), out)
 	}
 }
+
+func TestADrainCanBeLimitedToUpstreamsAndOutlastsDeploys(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	n := startWeightedNode(t, w)
+	says := func(code int, want string, args ...string) {
+		t.Helper()
+		out, err := w.try("meshgw", append(args, "--admin", n.listen.Admin)...)
+		if exitCode(err) != code || !strings.Contains(out, want) {
+			t.Errorf("%q: got the exit code %d and %q, want %d and %q", args, exitCode(err), out, code, want)
+		}
+	}
+	n.setWeight("shop", 5)
+	n.setWeight("search", 7)
+	says(2, "--upstream is empty", "endpoint", "drain", sharedEndpoint, "--upstream", "")
+	says(1, `no upstream "typo"`, "endpoint", "drain", sharedEndpoint, "--upstream", "shop,typo")
+	n.wantWeights(5, 7)
+
+	says(1, "other upstreams still use it: search", "endpoint", "drain", sharedEndpoint, "--upstream", "shop", "-m", "new disk")
+	n.setWeight("shop", 6)
+	n.wantWeights(0, 7)
+	says(0, "new disk", "endpoint", "drains")
+	if out, _ := w.try("meshgw", "doctor", "--admin", n.listen.Admin); !strings.Contains(out, sharedEndpoint+" --upstream shop") {
+		t.Errorf("the doctor does not name the drain:\n%s", out)
+	}
+
+	says(0, "can be stopped", "endpoint", "drain", sharedEndpoint)
+	says(1, "stays drained", "endpoint", "undrain", sharedEndpoint, "--upstream", "search")
+	says(0, "", "routes", "rollback", "2")
+	n.wantWeights(0, 0)
+
+	n.setWeight("search", 0) // a drain of the other kind
+	says(0, "has weight 7", "endpoint", "undrain", sharedEndpoint)
+	n.wantWeights(5, 7)
+	says(0, "there are no drains", "endpoint", "drains")
+}

@@ -140,6 +140,10 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 
 		"POST /v1/nodes/{name}/keep-drained": {{target: "/v1/nodes/none/keep-drained"}},
 
+		"GET /v1/endpoints/drains":   plain,
+		"POST /v1/endpoints/drain":   {{body: `{"url": "http://192.0.2.99"}`}},
+		"POST /v1/endpoints/undrain": {{body: `{"url": "http://192.0.2.99"}`}},
+
 		"GET /v1/routes/wait": {{target: "/v1/routes/wait?version=1&wait=all"}},
 
 		"GET /v1/tenant-usage":                plain,

@@ -198,16 +198,18 @@ func operate(t *testing.T, a *process, p, reader *tab, e *endpoint) {
 	p.shows("#figure-nodes", "3 of 3")
 
 	url := "http://" + e.addr
+	a.w.run("meshgw", "endpoint", "undrain", url, "--weight", "50", "--admin", a.listen.Admin) // a change to roll back
 	confirm(fmt.Sprintf(`#upstreams [aria-label="Drain %s"]`, url), "new requests")
 	p.shows("#notice", url+" can be stopped")
 	for _, tab := range []*tab{p, reader} {
 		tab.shows("#upstreams-body", "drained")
-		tab.shows("#changes-list", "version 2", "drain "+url)
+		tab.shows("#changes-list", "version 2", "undrain "+url)
 	}
 	confirm(`[aria-label="Roll back to version 1"]`, "as version 3: changed upstream orders")
 	p.shows("#notice", "version 3 has the content of version 1")
 	p.shows("#changes-list", "version 3", "rollback to 1")
-	p.press(fmt.Sprintf(`#upstreams [aria-label="Drain %s"]`, url)) // it has its weight again
+	confirm(fmt.Sprintf(`#upstreams [aria-label="Undrain %s"]`, url), "requests again") // the drain has lasted
+	p.press(fmt.Sprintf(`#upstreams [aria-label="Drain %s"]`, url))                     // it has its weight again
 	p.press("#confirm-cancel")
 
 	if offered := is[int](reader, `[...document.querySelectorAll(".action")].filter((b) => b.checkVisibility()).length`); offered != 0 {

@@ -39,7 +39,7 @@ func (fw *Forwarder) mayAwaitRestart(x *exchange.Exchange) bool {
 	if isOverdue || x.Attempt.Seen || x.Attempt.Upload != nil {
 		return false
 	}
-	return slices.ContainsFunc(u.CompiledUpstream.Endpoints, func(a routetable.Address) bool {
+	return slices.ContainsFunc(u.Listed, func(a routetable.Address) bool {
 		isLocal := a.Region == "" || a.Region == fw.Endpoints.Region
 		isProbed := isLocal || (u.Direct && u.Failover)
 		isAllowed := x.Regions.Allows(cmp.Or(a.Region, fw.Endpoints.Region))

@@ -29,6 +29,7 @@
 //   - admin-tokens.snapshot: the hashes of stored admin tokens, the rules for identity providers, and revocations
 //   - maintenance.snapshot: the hosts in maintenance mode
 //   - region-drains.snapshot: the regions that an operator has taken out of use
+//   - endpoint-drains.snapshot: the endpoints that an operator has taken out of use
 //   - cache-purges.snapshot: the cache purges of the last day
 //   - login-keys.snapshot: the keys of login cookies, encrypted with the gossip key
 //   - logouts.snapshot: the logins that have ended

@@ -31,22 +31,36 @@ export function undrainNode(name) {
 }
 
 export async function drainEndpoint(url) {
-  const { warnings } = await setWeight(url, () => 0, { dry_run: true });
+  const { warnings } = await beginDrain(url, true);
   ask({
     warnings,
     title: `Drain ${url}?`,
-    text: "All nodes stop sending it new requests. This page says when it has finished its requests and can be stopped.",
+    text: "All nodes stop sending it new requests. This page says when it has finished its requests and can be stopped. Undrain it when it should get requests again.",
     label: "Drain",
     change: async () => {
-      const { version } = await setWeight(url, () => 0, { message: `drain ${url}` });
+      const { version } = await beginDrain(url, false);
       followDrain(url, version);
       return `${url} is draining`;
     },
   });
 }
 
+// beginDrain returns the warnings about a drain, and the version of the route table. A node of 0.10.0
+// knows a drain only as the weight 0, so the table is changed instead while the mesh has such a member.
+async function beginDrain(url, isDryRun) {
+  try {
+    const { warnings, routes_version: version } = await post(`/v1/endpoints/drain?dry_run=${isDryRun}`, { url });
+    return { warnings, version };
+  } catch (error) {
+    if (error.status !== 409) throw error;
+  }
+  const { warnings = [], version } = await setWeight(url, () => 0, isDryRun ? { dry_run: true } : { message: `drain ${url}` });
+  const detail = "A node runs meshgw 0.10.0, so this drain is the weight 0 in the route table. A rollback, or a route file that has the endpoint, ends it.";
+  return { warnings: [...warnings, { detail }], version };
+}
+
 export async function undrainEndpoint(url) {
-  const { weights, unknown } = await weightsBeforeDrain(url);
+  const { weights, unknown, hasZero } = await weightsBeforeDrain(url);
   const detail = "the history does not have the previous weight, so the endpoint gets the default weight. To set another weight, run meshgw endpoint undrain with --weight.";
   ask({
     warnings: unknown.map((name) => ({ object: `upstream/${name}`, detail })),
@@ -54,8 +68,10 @@ export async function undrainEndpoint(url) {
     text: unknown.length > 0 ? "It gets requests again." : "It gets requests again, with the weight that it had before it was drained.",
     label: "Undrain",
     change: async () => {
-      await setWeight(url, (name) => weights.get(name), { message: `undrain ${url}` });
-      return `${url} gets requests again`;
+      if (hasZero) await setWeight(url, (name, weight) => (weight === 0 ? weights.get(name) : weight), { message: `undrain ${url}` });
+      const { drains, unconfirmed = [] } = await post("/v1/endpoints/undrain", { url });
+      if (!hasZero && drains.length === 0) throw new Error(`${url} has no drain of its own`);
+      return unconfirmed.length > 0 ? `${url} gets requests again, but ${few(unconfirmed)} did not confirm that` : `${url} gets requests again`;
     },
   });
 }
@@ -64,14 +80,15 @@ const same = (a, b) => a.replace(/\/+$/, "") === b.replace(/\/+$/, "");
 const findEndpoint = (upstream, url) => (upstream.endpoints ?? []).find((e) => same(e.url, url));
 
 // setWeight changes the weight of an endpoint in all upstreams that have it. weightIn returns the
-// weight for an upstream's name. setWeight does nothing if another user changes the table meanwhile.
+// weight for an upstream's name and the current weight. setWeight does nothing if another user
+// changes the table meanwhile.
 async function setWeight(url, weightIn, options) {
   const { body: table, tag } = await getTagged("/v1/routes");
   const upstreams = (table.upstreams ?? []).filter((u) => findEndpoint(u, url));
   if (upstreams.length === 0) throw new Error(`no upstream has an endpoint ${url}`);
   for (const u of upstreams) {
     for (const e of u.endpoints) {
-      if (same(e.url, url)) Object.assign(e, { weight: weightIn(u.name), keep_sessions: undefined });
+      if (same(e.url, url)) Object.assign(e, { weight: weightIn(u.name, e.weight), keep_sessions: undefined });
     }
   }
   return post(`/v1/routes?${new URLSearchParams(options)}`, { upstreams }, { "If-Match": tag });
@@ -79,6 +96,7 @@ async function setWeight(url, weightIn, options) {
 
 // weightsBeforeDrain returns the last weight other than 0 that an endpoint had in each upstream;
 // undefined is the default. unknown names the upstreams for which the history lacks that weight.
+// hasZero says whether the route table gives the endpoint the weight 0 anywhere.
 async function weightsBeforeDrain(url) {
   const [table, history] = await Promise.all([get("/v1/routes"), get("/v1/routes/history")]);
   const changes = history.flatMap((changeset) => changeset.changes).filter((c) => c.kind === "upstream");
@@ -90,7 +108,8 @@ async function weightsBeforeDrain(url) {
     if (endpoint) weights.set(u.name, endpoint.weight);
     else unknown.push(u.name);
   }
-  return { weights, unknown };
+  const hasZero = (table.upstreams ?? []).some((u) => (u.endpoints ?? []).some((e) => same(e.url, url) && e.weight === 0));
+  return { weights, unknown, hasZero };
 }
 
 // followDrain tells when no node uses the endpoint any more.
