@@ -118,7 +118,7 @@ func (n *Node) handOver(ctx context.Context) {
 	if missed := n.mesh.HandOver(ctx); len(missed) > 0 {
 		n.self.Log.Warn().
 			Strs("states", missed).
-			Msg("no other node has confirmed this node's last changes: keep its data directory until it has rejoined the mesh")
+			Msg("no other node has confirmed this node's last changes: keep its data directory until it rejoins")
 	}
 }
 
