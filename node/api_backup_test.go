@@ -84,6 +84,7 @@ func TestABackupRestoresEverySavedStateExceptNodeKeysRetiredKeysAndAdminTokens(t
 		endpointsets.StateName: []byte("marked-set"),
 		bans.StateName:         []byte("marked-ban"),
 		"maintenance":          []byte("marked.test"),
+		"audit":                []byte("tenant/marked-tenant"),
 		"endpoint-drains":      []byte("marked-drain"),
 	}
 	var b *backup.Backup

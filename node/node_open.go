@@ -203,7 +203,7 @@ func (n *Node) loadStates() (err error) {
 	n.health = health.New(self.Identity.ID, self.Identity.Incarnation, cfg.Node.Region)
 	n.rotation = availability.NewRotation()
 	n.tallies = members.NewTallies()
-	return nil
+	return n.openAudit()
 }
 
 // createParts creates the parts that must exist before the states are loaded. It opens no port.

@@ -25,6 +25,7 @@ type description struct {
 	patterns   *http.ServeMux // finds the operation of a request
 	schemas    *jsonschema.Compiler
 	succeeded  map[string]bool
+	records    int // the audit records of changes so far
 }
 
 type operation struct {
@@ -56,7 +57,7 @@ func readDescription(t *testing.T, admin string) *description {
 	if err := json.Unmarshal([]byte(text), &document); err != nil {
 		t.Fatal(err)
 	}
-	d := &description{t, admin, map[string]operation{}, http.NewServeMux(), jsonschema.NewCompiler(), map[string]bool{}}
+	d := &description{t, admin, map[string]operation{}, http.NewServeMux(), jsonschema.NewCompiler(), map[string]bool{}, 0}
 	for path, methods := range document.Paths {
 		for method, op := range methods {
 			pattern := strings.ToUpper(method) + " " + path
@@ -123,6 +124,9 @@ func (d *description) call(request, body string, want int) string {
 	_, pattern := d.patterns.Handler(r)
 	if err := d.checkResponse(pattern, want, media, got); err != nil {
 		d.t.Errorf("%s: the response does not match the description: %v\n%.2000s", request, err, got)
+	}
+	if method != http.MethodGet {
+		d.checkRecord(pattern, request, body, want)
 	}
 	if want == http.StatusOK {
 		d.succeeded[pattern] = true

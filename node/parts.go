@@ -35,6 +35,7 @@ func (n *Node) earlyParts(enrollment part.Part) []part.Part {
 		n.drains.Part(),
 		secrets.Admin{Secrets: n.secrets, Routes: n.routes, Mesh: n.calls.Confirming()}.Part(),
 		n.tenants.Part(),
+		n.audit.Part(),
 		n.tokens.Part(),
 		{Name: "ticket-keys", States: []saved.Row{n.tickets.Row()}, Run: n.tickets.Run},
 		{Name: "retired-keys", States: []saved.Row{n.retiredKeys.Row()}},

@@ -327,6 +327,7 @@ func (s sample) dump(t *testing.T, n *Node) string {
 		dumpedAbove = append(dumpedAbove, endpointsets.StateName, secrets.StateName)
 	}
 	dumpedAbove = append(dumpedAbove, unreleasedStates...)
+	dumpedAbove = append(dumpedAbove, "audit") // no sample has that state, and the calls above add records to it
 	digests := map[string]string{}
 	for _, row := range n.States().Replicated() {
 		if (row.File != nil || row.Name == meshroutes.StateName) && !slices.Contains(dumpedAbove, row.Name) {

@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/feature/ondemand"
 	"github.com/meshgw/meshgw/dataplane/feature/regiondrain"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/audit"
 	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/certificates"
@@ -60,6 +61,7 @@ var emptyRows = map[string]func(node string) saved.Row{
 		store, file := certificates.NewEmptyStore()
 		return saved.Row{State: store, File: file}
 	},
+	audit.StateName: func(string) saved.Row { return audit.NewReplica(time.Now).Row() },
 	"cache-purges":  func(string) saved.Row { return cache.EmptyRow(time.Now) },
 	"login-keys":    func(string) saved.Row { return login.EmptyKeysRow(time.Now) },
 	"logouts":       func(string) saved.Row { return login.EmptyLogoutsRow(time.Now) },

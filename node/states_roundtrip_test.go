@@ -22,6 +22,7 @@ import (
 	"github.com/meshgw/meshgw/internal/state/owned"
 	"github.com/meshgw/meshgw/internal/state/rotating"
 	"github.com/meshgw/meshgw/internal/state/saved"
+	"github.com/meshgw/meshgw/node/audit"
 	"github.com/meshgw/meshgw/node/availability"
 	"github.com/meshgw/meshgw/node/bans"
 	"github.com/meshgw/meshgw/node/certificates"
@@ -194,6 +195,7 @@ func generators() map[string]generator {
 		books.LedgerState:      {write: writeLedger},
 		books.HeadingsState:    {write: writeHeading},
 		books.StatementsState:  {write: writeClosedMonth},
+		audit.StateName:        {write: writeAuditRecord},
 		bans.StateName:         {write: writeBan},
 		endpointsets.StateName: {write: writeOwned(endpointSetEntry)},
 		secrets.StateName:      ofOwnedMap,
@@ -235,6 +237,12 @@ func as[T any](t *rapid.T, state saved.RowState) T {
 		t.Fatalf("the state has the type %T", state)
 	}
 	return concrete
+}
+
+func writeAuditRecord(t *rapid.T, node testNode, state saved.RowState) {
+	key := fmt.Sprintf("%s/%016x%016x", anyKey.Draw(t, "role"), time.Now().UnixNano(), anyValue.Draw(t, "number"))
+	entry := crdt.Entry{Key: key, Version: 1, Value: fmt.Appendf(nil, `{"node": %q}`, node.name)}
+	mustSucceed(t, state.Merge(entry.Append(nil)))
 }
 
 func writeRoutes(t *rapid.T, _ testNode, state saved.RowState) {

@@ -127,7 +127,7 @@ or the node could not be reached.`,
 		banCommand(), logoutCommand(), maintenanceCommand(), cacheCommand(), importCommand())
 	addSection(root, "Monitor and troubleshoot",
 		statusCommand(), readyCommand(), doctorCommand(), topCommand(),
-		requestsCommand(), traceCommand(), limitsCommand())
+		requestsCommand(), traceCommand(), limitsCommand(), auditCommand())
 	addSection(root, "Manage nodes",
 		initCommand(), inviteCommand(), joinCommand(), membersCommand(),
 		drainCommand(), undrainCommand(), weightCommand(), reloadCommand(), removeCommand(), backupCommand(),

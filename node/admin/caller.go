@@ -20,7 +20,3 @@ func callerOf(r *http.Request) api.Caller {
 	who, _ := r.Context().Value(callerKey{}).(api.Caller)
 	return who
 }
-
-// caller returns NAME@ADDRESS of the authenticated caller: the name is that of its token,
-// or describes how it was accepted.
-func caller(r *http.Request) string { return callerOf(r).Name }

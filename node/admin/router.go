@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/rs/zerolog"
+
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
 )
@@ -13,13 +15,15 @@ import (
 type router struct {
 	mux   *http.ServeMux
 	calls []admincalls.Call
+	audit auditor
 }
 
-func newRouter(calls []admincalls.Call, node Node) *router {
-	m := &router{mux: http.NewServeMux(), calls: calls}
-	m.mux.HandleFunc("/", notFound(m.mux))
+func newRouter(calls []admincalls.Call, node Node, log zerolog.Logger) *router {
+	m := &router{mux: http.NewServeMux(), calls: calls, audit: auditor{log: log}}
+	unknown := admincalls.Call{Pattern: unknownCall, Handle: raw(notFound(m.mux))}
+	m.mux.Handle("/", &callHandler{call: unknown, audit: &m.audit})
 	for _, call := range calls {
-		m.mux.Handle(call.Pattern, &callHandler{call: call, node: node})
+		m.mux.Handle(call.Pattern, &callHandler{call: call, node: node, audit: &m.audit})
 	}
 	return m
 }
@@ -50,7 +54,7 @@ func (m *router) authorize(who Token, r *http.Request) *api.Problem {
 // find returns the call with this method and the path of r. A path that the mux redirects has no call.
 func (m *router) find(method string, r *http.Request) (admincalls.Call, bool) {
 	h, _ := m.mux.Handler(&http.Request{Method: method, URL: r.URL, Host: r.Host})
-	if found, ok := h.(*callHandler); ok {
+	if found, ok := h.(*callHandler); ok && found.call.Pattern != unknownCall {
 		return found.call, true
 	}
 	return admincalls.Call{}, false
@@ -75,13 +79,22 @@ func (m *router) rolesWithoutCall(r *http.Request) admincalls.Roles {
 
 // callHandler serves one call.
 type callHandler struct {
-	call admincalls.Call
-	node Node
+	call  admincalls.Call
+	node  Node // nil for unknownCall
+	audit *auditor
 }
 
 // ServeHTTP implements http.Handler.
 func (h *callHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	result, err := h.handle(w, r)
+	query, queryErr := h.call.ParseQuery(r.URL.RawQuery)
+	asked := &request{Request: r, Writer: w, Caller: callerOf(r), Query: query, DryRun: query.Bool("dry_run")}
+	result, err := h.handle(asked, queryErr)
+	if err != nil {
+		result = nil
+	}
+	if h.call.Audit != nil || !isRead(r) {
+		w = &announcingWriter{w, func(status int) { h.audit.record(h.call, asked, result, status) }}
+	}
 	if err != nil {
 		writeError(w, err)
 	} else if writer, ok := result.(http.Handler); ok {
@@ -91,18 +104,24 @@ func (h *callHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (h *callHandler) handle(w http.ResponseWriter, r *http.Request) (any, error) {
+// handle returns the result of a request. queryErr is the error of its query, which other errors precede.
+func (h *callHandler) handle(asked *request, queryErr error) (any, error) {
+	r := asked.Request
+	if p := refusalOf(r); p != nil {
+		return nil, p
+	}
+	if h.call.Pattern == unknownCall {
+		return h.call.Handle(asked)
+	}
 	if err := h.node.AwaitDataState(r.Context(), neededState(h.call, r)); err != nil {
 		return nil, err
 	}
 	if err := checkContentType(r); err != nil {
 		return nil, err
 	}
-	query, err := h.call.ParseQuery(r.URL.RawQuery)
-	if err != nil {
-		return nil, err
+	if queryErr != nil {
+		return nil, queryErr
 	}
-	asked := &request{Request: r, Writer: w, Caller: callerOf(r), Query: query}
 	asked.Decode = func(into any) error {
 		doc, err := body(asked)
 		isOmitted := h.call.OptionalBody && len(doc) == 0

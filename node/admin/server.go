@@ -149,8 +149,8 @@ func New(node Node, routes Routes, tokens Tokens, open bool, metrics prometheus.
 	s.largeFile = make(chan struct{}, 1)
 	s.access.open = open
 	s.SetTokens(tokens)
-	s.router = newRouter(s.calls(metrics), node)
-	s.handler = harden(requireAuth(&s.access, s.router, log, audit(log, s.router.mux)))
+	s.router = newRouter(s.calls(metrics), node, log)
+	s.handler = harden(requireAuth(&s.access, s.router, log, s.router.mux))
 	s.handler = probeWithOptions(nameTokenFile(&s.access.local, s.handler))
 	return s
 }

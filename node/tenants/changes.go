@@ -2,6 +2,11 @@ package tenants
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
 )
@@ -70,9 +75,27 @@ func (s *Store) PutTenant(
 		Str("plan", result.Tenant.Plan).
 		Str("cell", result.Tenant.Cell).
 		Strs("regions", result.Tenant.Regions).
+		Func(logBilling(result.Tenant)).
 		Str("by", o.By.Name).
 		Msg("tenant stored")
 	return result, nil
+}
+
+// logBilling adds the settings that decide a tenant's bill to a log line, because an audit record has no values.
+func logBilling(t api.Tenant) func(*zerolog.Event) {
+	var quotas, caps []string
+	for _, limit := range slices.Sorted(maps.Keys(t.Quotas)) {
+		own := t.Quotas[limit]
+		if own.Quota != nil {
+			quotas = append(quotas, fmt.Sprintf("%s=%d", limit, *own.Quota))
+		}
+		if own.Overage != nil {
+			caps = append(caps, fmt.Sprintf("%s=%d", limit, *own.Overage))
+		}
+	}
+	return func(line *zerolog.Event) {
+		line.Int("billing_day", max(t.BillingDay, 1)).Strs("quotas", quotas).Strs("overage_caps", caps)
+	}
 }
 
 // SuspendTenant makes all nodes reject a tenant's requests.

@@ -206,6 +206,16 @@ func TestAStoredTenantGetsOnlyTheRoutesOfItsPlan(t *testing.T) {
 	}
 }
 
+func TestTheLogHasTheSettingsThatDecideABill(t *testing.T) {
+	t.Parallel()
+	p := startPlatform(t, 1)
+	p.run("write", "routes apply --wait all "+p.save("monthly.yaml", "limits: [{name: monthly, key: tenant, rate: 100/month}]"))
+	p.run("tenants", "tenant put acme --plan pro --billing-day 15 --quota monthly=900 --overage monthly=50")
+	poll.Until(t, "the log has the settings", func() bool {
+		return strings.Contains(p.nodes[0].Log(), `"billing_day":15,"quotas":["monthly=900"],"overage_caps":["monthly=50"]`)
+	})
+}
+
 func TestCountsAndCachedResponsesBelongToOneTenantAndPlan(t *testing.T) {
 	t.Parallel()
 	p := startPlatform(t, 1)

@@ -107,6 +107,7 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"GET /v1/status": plain, "GET /v1/mesh": plain, "GET /v1/upstreams": plain, "GET /v1/caller": plain, "GET /v1/doctor": plain,
 		"GET /v1/keys": plain, "GET /v1/bans": plain, "GET /v1/endpoint-sets": plain, "GET /v1/secrets": plain, "GET /v1/certificates/replacement": plain,
 		"GET /v1/traffic": mesh, "GET /v1/traffic/history": mesh, "GET /v1/traffic/endpoints": mesh, "GET /v1/events": mesh,
+		"GET /v1/audit":          {{target: "?limit=1000"}},
 		"GET /v1/mesh/failed":    plain,
 		"GET /v1/endpoints":      {{target: "?url=set%2Bhttp://asleep"}},
 		"GET /v1/limits":         {{}, {target: "?mesh=1"}, {target: "?mesh=1&key=NEVER_apikey"}},
@@ -162,7 +163,7 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"POST /v1/tenants/{name}/create":      {{"/v1/tenants/new/create", `{"plan": "pro", "key": {"sha256": "NEVER_givenkey"}}`}},
 		"POST /v1/tenants/{name}/suspend":     {{target: "/v1/tenants/stored/suspend"}},
 		"POST /v1/tenants/{name}/resume":      {{target: "/v1/tenants/stored/resume"}},
-		"POST /v1/tenants/{name}/remove":      {{target: "/v1/tenants/stored/remove"}},
+		"POST /v1/tenants/{name}/remove":      {{target: "/v1/tenants/stored/remove"}, {target: "/v1/tenants/NEVER_keyastenant/remove"}},
 
 		"GET /v1/tokens":         plain,
 		"POST /v1/tokens":        {{body: `{"name": "mgwa_NEVER_tokenasname", "role": "read", "expires": "1d"}`}},
@@ -174,7 +175,7 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"POST /v1/certificates/forget":  {{body: `{"name": "shop.example"}`}},
 		"POST /v1/certificates/retry":   {{body: `{"name": "shop.example"}`}},
 		"POST /v1/certificates/import":  {{body: `{"certificates": [{"chain": "", "key": "NEVER_import"}]}`}},
-		"POST /v1/nodes/{name}/drain":   {{target: "/v1/nodes/none/drain"}},
+		"POST /v1/nodes/{name}/drain":   {{target: "/v1/nodes/none/drain"}, {target: "/v1/nodes/NEVER_tokenasnode/drain"}},
 		"POST /v1/nodes/{name}/remove":  {{target: "/v1/nodes/none/remove"}},
 		"POST /v1/nodes/{name}/undrain": {{target: "/v1/nodes/none/undrain"}},
 		"POST /v1/limits/reset":         {{body: `{"limit": "none", "subject": {"x-api-key": "NEVER_reset"}}`}},
@@ -213,8 +214,8 @@ func adminRoutes(t *testing.T) []string {
 	for _, page := range regexp.MustCompile(`\bpage\("([^"]+)",`).FindAllStringSubmatch(source, -1) {
 		patterns = append(patterns, "GET "+page[1])
 	}
-	if computed := strings.Count(source, "Pattern: ") - len(rows); computed != 1 { // in pageCalls
-		t.Fatalf("%d rows have a pattern that is not a literal, want 1", computed)
+	if computed := strings.Count(source, "Pattern: ") - len(rows); computed != 2 { // in pageCalls and newRouter
+		t.Fatalf("%d rows have a pattern that is not a literal, want 2", computed)
 	}
 	slices.Sort(patterns)
 	return patterns
@@ -362,6 +363,11 @@ func TestNoRoleSeesASecretThatItMayNotRead(t *testing.T) {
 				if role == "write" && strings.HasPrefix(path, "/v1/routes") {
 					forbidden = neverMarker
 				}
+				for _, pasted := range neverMarker.FindAllString(call.target, -1) { // an error may quote the caller's own path
+					if method == http.MethodPost {
+						text = strings.ReplaceAll(text, pasted, "")
+					}
+				}
 				check(fmt.Sprintf("the response to %s %s as %s", method, call.target, role), text, forbidden)
 			}
 		}
@@ -382,6 +388,10 @@ func TestNoRoleSeesASecretThatItMayNotRead(t *testing.T) {
 		}
 		return nil
 	})
+	a.callAs("write", http.MethodPost, "/v1/NEVER_tokenaspath", "")
+	shows("/v1/audit?limit=1000", `"unknown"`, "/v1/tenants/{name}/remove", "tenant/stored")
+	_, records := b.callAs("read", http.MethodGet, "/v1/audit?limit=1000", "")
+	check("the audit log", records, anyMarker)
 	check("a trace", traces.String(), anyMarker)
 	check("the log", a.log.String()+b.log.String(), anyMarker)
 }

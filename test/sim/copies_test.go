@@ -167,6 +167,7 @@ func (m *machine) writeOwnRows(prefix string) {
 		s.(*books.Books).Note(key, billing.Terms{Tenant: name, From: period.Start.Unix(), Until: period.End.Unix(), Quota: 1})
 		s.(*books.Books).Count(calls, key, 1)
 	})
+	_, _, _ = m.process.client.Document(m.world.t.Context(), "", true) // the read gets an audit record, if it arrives
 	m.changeRow("on-demand", func(s saved.RowState) { s.(plainMap).Put(name, 0, []byte(`{"id":1}`)) })
 	for _, row := range []string{"login-keys", "logouts", "retired-keys"} {
 		entry := crdt.Entry{Key: fmt.Sprintf("%-12.12s", name), Version: uint64(now.UnixMilli()), Value: make([]byte, 32)}

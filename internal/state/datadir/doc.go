@@ -1,5 +1,5 @@
 // Package datadir stores the files that a node needs after a restart. Every file except manifest.json, taking.json and
-// ledger.journal.snapshot is replaced atomically by a rename. A damaged file is set aside and logged, so it never keeps a node
+// the two journals is replaced atomically by a rename. A damaged file is set aside and logged, so it never keeps a node
 // from starting. The data directory has these files:
 //
 //   - manifest.json: the number of the last migration, which keeps earlier releases out, and what the
@@ -27,6 +27,8 @@
 //   - tenants.pending.snapshot: an acknowledged change of tenants, until those files have it
 //   - tenants.seen.snapshot: the writes of tenants that the node has seen, so that removals stay removed
 //   - admin-tokens.snapshot: the hashes of stored admin tokens, the rules for identity providers, and revocations
+//   - audit.snapshot, audit/N.snapshot: the records of the audit log, 512 in each file
+//   - audit.journal.snapshot: the node's latest records, until those files have them
 //   - maintenance.snapshot: the hosts in maintenance mode
 //   - region-drains.snapshot: the regions that an operator has taken out of use
 //   - endpoint-drains.snapshot: the endpoints that an operator has taken out of use

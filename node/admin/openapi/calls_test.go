@@ -28,7 +28,7 @@ type call = admincalls.Call
 var groups = []string{
 	"Status", "Routes", "Canary rollouts", "Nodes", "Joining and revoking", "Stored tenants", "Bans", "Logins",
 	"Maintenance mode", "Drained regions", "Drained endpoints", "Response cache", "Endpoint sets and secrets",
-	"Keys and certificates", "Admin tokens", "Backups", "Probes and descriptions",
+	"Keys and certificates", "Admin tokens", "Backups", "Audit log", "Probes and descriptions",
 }
 
 // readTable returns the table of a running node, which has the rows of all features.
