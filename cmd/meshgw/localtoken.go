@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -32,8 +33,20 @@ type localAuth struct {
 	hasReached atomic.Bool               // a request got a response without the token
 }
 
+var errNeedsTLS = errors.New("the port seems to need TLS: use https:// and a name that the node's certificate has, " +
+	"or run the command with sudo and without a token on the node's machine")
+
 // RoundTrip implements http.RoundTripper.
 func (a *localAuth) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := a.roundTrip(r)
+	if err == nil && asksForTLS(resp) {
+		_ = resp.Body.Close()
+		return nil, errNeedsTLS
+	}
+	return resp, err
+}
+
+func (a *localAuth) roundTrip(r *http.Request) (*http.Response, error) {
 	// The user's own token needs a certificate with the right name. Another server must not be able to send a call to
 	// the local node by a redirect.
 	if r.Header.Get("Authorization") != "" || isRedirectedAway(r) {

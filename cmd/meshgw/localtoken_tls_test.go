@@ -66,6 +66,42 @@ func TestOnlyTheNodeOfATokenFileMayHaveAnUntrustedCertificate(t *testing.T) {
 	}
 }
 
+// startTLSPort returns the address of a server that accepts every call, with a certificate for another name.
+func startTLSPort(t *testing.T) string {
+	t.Helper()
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprint(w, `{}`)
+	}))
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{pki.ForHosts(t, "eu-1.example.test").Pair()}}
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return server.Listener.Addr().String()
+}
+
+func TestReadyReachesALocalNodeWithTLS(t *testing.T) {
+	addr := startTLSPort(t)
+	t.Setenv("MESHGW_ADMIN", addr)
+	for _, args := range [][]string{{"ready"}, {"ready", "--admin", addr}, {"ready", "--admin", "https://" + addr}} {
+		var out strings.Builder
+		if code := run(t.Context(), args, &out, &out); code != exitOK {
+			t.Errorf("%q: exit status %d: %s", args, code, &out)
+		}
+	}
+}
+
+func TestAPlainCallToAPortWithTLSNamesTheMistake(t *testing.T) {
+	addr := startTLSPort(t)
+	for _, token := range []string{"", "own"} {
+		t.Setenv("MESHGW_TOKEN", token)
+		var out strings.Builder
+		code := run(t.Context(), []string{"status", "--admin", addr}, &out, &out)
+		if code == exitOK || !strings.Contains(out.String(), "use https://") {
+			t.Errorf("token %q: exit status %d: %s", token, code, &out)
+		}
+	}
+}
+
 func TestARedirectToALocalNodeGetsNoToken(t *testing.T) {
 	t.Setenv("MESHGW_TOKEN", "")
 	n := startGuardedNode(t)

@@ -48,12 +48,8 @@ Without --admin, the address comes from the settings of the node on this machine
 		if err != nil {
 			return err
 		}
-		if secure == nil && t.admin == "" {
-			// The node's certificate is rarely valid for the loopback address, and the request has no secret.
-			secure = &tls.Config{InsecureSkipVerify: true}
-		}
 		address := cmp.Or(t.admin, local, os.Getenv("MESHGW_ADMIN"), api.DefaultURL)
-		transport := &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}
+		transport := readyProbe{secure: secure, isLocal: t.admin == ""}
 		client, err := api.New(viaLoopback(address), "", &http.Client{Transport: transport})
 		if err != nil {
 			return fmt.Errorf("%w: %w", errUsage, err)
@@ -68,6 +64,30 @@ Without --admin, the address comes from the settings of the node on this machine
 		return nil
 	}
 	return cmd
+}
+
+// readyProbe sends the request of the command ready, which has neither a secret nor a body. It changes to HTTPS if the
+// admin port asks for that.
+type readyProbe struct {
+	secure  *tls.Config // nil unless the user has named certificates
+	isLocal bool        // the node is known to be on this machine
+}
+
+// RoundTrip implements http.RoundTripper.
+func (p readyProbe) RoundTrip(r *http.Request) (*http.Response, error) {
+	transport := &http.Transport{TLSClientConfig: p.secure, DisableKeepAlives: true}
+	if p.secure == nil && (p.isLocal || len(localAddrs(r.Context(), r.URL)) > 0) {
+		// The node's certificate is rarely valid for the loopback address.
+		transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
+	}
+	resp, err := transport.RoundTrip(r)
+	if err != nil || !asksForTLS(resp) {
+		return resp, err
+	}
+	_ = resp.Body.Close()
+	r = r.Clone(r.Context())
+	r.URL.Scheme = "https"
+	return transport.RoundTrip(r)
 }
 
 // adminURLDespiteMistakes reads only the admin port's keys from a settings file. A node keeps running when its file
