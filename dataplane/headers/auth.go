@@ -118,9 +118,13 @@ func pathOf(target []byte) []byte {
 	return []byte("/")
 }
 
-// describesBody reports whether a service needs f to read the body.
+// describesBody reports whether f belongs to the check of a body. Signatures cover headers such as Content-Digest, and
+// the description of an API may require Content-Range or If-Match.
 func describesBody(f *message.Field) bool {
-	return f.ID == message.ContentType || message.EqualFold(f.Name, "content-encoding")
+	if f.ID != message.Other {
+		return f.ID == message.ContentType
+	}
+	return message.HasPrefixFold(f.Name, "content-") || message.EqualFold(f.Name, "if-match")
 }
 
 // removeEditedLines removes the headers that edit sets or removes from the lines at head[from:], in place.

@@ -72,6 +72,22 @@ func TestTheAuthServiceLearnsHowToReadTheBodyAndHowTheTargetWasSpelled(t *testin
 	}
 }
 
+func TestOnlyAnAuthServiceThatGetsTheBodyGetsTheHeadersAboutIt(t *testing.T) {
+	t.Parallel()
+	describe := func(w http.ResponseWriter, r *http.Request) {
+		h := r.Header
+		w.Header().Set("X-Saw", fmt.Sprint(h["Content-Digest"], h["Content-Range"], h["If-Match"], h["If-None-Match"]))
+	}
+	for forward, want := range map[string]string{"send_body: 2": `[md5=:a:] [bytes 0-1/4] ["1"] []`, "": "[] [] [] []"} {
+		client := dialRaw(t, proxytest.Start(t, proxytest.Config{Routes: checkedRoutes(t, forward, describe)}))
+		io.WriteString(client, "PUT / HTTP/1.1\r\nHost: h\r\nContent-Digest: md5=:a:\r\nContent-Range: bytes 0-1/4\r\n"+
+			"If-Match: \"1\"\r\nIf-None-Match: \"2\"\r\nContent-Length: 2\r\n\r\nab")
+		if got := client.response().Header.Get("X-Saw"); got != want {
+			t.Errorf("with %q, the service saw %q, want %q", forward, got, want)
+		}
+	}
+}
+
 func TestARequestThatTheAuthServiceCannotSeeWholeIsRejectedWithoutACall(t *testing.T) {
 	t.Parallel()
 	routes := checkedRoutes(t, "send_body: 4", func(http.ResponseWriter, *http.Request) { t.Error("the auth service was called") })
