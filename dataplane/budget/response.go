@@ -20,18 +20,21 @@ type sizeClass int64
 const (
 	smallResponse sizeClass = iota
 	mediumResponse
+	pageOrDownload // its length is unknown, and much of it has arrived
 	download
 	sizeClasses
 )
 
-// classStep is by how many percent of the budget each class is refused earlier than the next smaller class.
-const classStep = 5
+// classMargin is by how many percent of the budget each class is refused earlier than a small response.
+var classMargin = [sizeClasses]int64{mediumResponse: 5, pageOrDownload: 7, download: 10}
 
 // classOf returns the class of a response. If its length is unknown, the bytes that have arrived and wait decide.
 func classOf(length, buffered int64) sizeClass {
 	switch {
-	case length > DownloadSize, length < 0 && buffered > smallBacklog:
+	case length > DownloadSize:
 		return download
+	case length < 0 && buffered > smallBacklog:
+		return pageOrDownload
 	case length > SmallSize:
 		return mediumResponse
 	}
@@ -43,7 +46,7 @@ func (b *Budget) hasRoomFor(n int64, class sizeClass, p failover.Priority) bool 
 	if class != smallResponse {
 		n += b.advances.sum()
 	}
-	return (b.Used()+n)*100 <= b.Limit()*(rejectFrom[p]-headroom-int64(class)*classStep)
+	return (b.Used()+n)*100 <= b.Limit()*(rejectFrom[p]-headroom-classMargin[class])
 }
 
 // A response that finds no room waits until slow clients have been disconnected. Meanwhile its endpoint keeps sending,
@@ -81,7 +84,7 @@ type Response struct {
 }
 
 // TakeForResponse counts cost bytes for a response with a body of the given length, and reports whether they fit. A
-// response whose length is negative, and thus unknown, needs the room of a download.
+// response whose length is negative, and thus unknown, counts as if much of it had arrived.
 func (a *Account) TakeForResponse(cost, length int64, p failover.Priority) bool {
 	return a.takeAs(classOf(length, DownloadSize), cost, length, p)
 }

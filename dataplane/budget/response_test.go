@@ -70,7 +70,7 @@ func TestLargerResponsesAreRefusedFirst(t *testing.T) {
 		upTo             int64 // percent of the budget
 	}{
 		{"a download", 100 << 20, 0, 70},
-		{"a download without a length", -1, 90 << 10, 70},
+		{"a chunked page, which looks like a chunked download", -1, 50 << 10, 73},
 		{"a video segment", 1 << 20, 0, 75},
 		{"a page", 20_000, 20_000, 80},
 		{"an event stream", -1, 100, 80},
