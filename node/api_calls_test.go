@@ -125,6 +125,15 @@ func TestASecretKeepsItsBytes(t *testing.T) {
 	}
 }
 
+func TestAPastedTokenDoesNotBecomeTheNameOfASecret(t *testing.T) {
+	t.Parallel()
+	ask := api.SecretRequest{Name: api.AdminTokenPrefix + sumOf("token"), Content: "text"}
+	_, err := clientWithRole(t, "write").PutSecret(t.Context(), ask)
+	if p, ok := errors.AsType[*api.Problem](err); !ok || p.Status != http.StatusUnprocessableEntity {
+		t.Errorf("got %v, want 422", err)
+	}
+}
+
 // A program writes endpoint sets in its own name, and nothing else.
 func TestTheRoleSource(t *testing.T) {
 	t.Parallel()

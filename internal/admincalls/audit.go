@@ -1,7 +1,9 @@
 package admincalls
 
 import (
+	"errors"
 	"net/http"
+	"regexp"
 	"slices"
 )
 
@@ -35,6 +37,18 @@ func ObjectKinds() []string {
 
 // Object returns the name of an object in the audit log, such as tenant/acme. kind is one of ObjectKinds.
 func Object(kind, name string) string { return kind + "/" + name }
+
+// generatedSecret matches the API keys and the admin tokens that nodes generate.
+var generatedSecret = regexp.MustCompile(`^(mgw_[A-Z2-7]{26}|mgwa_[0-9a-f]{64})$`)
+
+// CheckNewName rejects a key or token that a caller has pasted as the name of a new object, because names are in the
+// logs and in every backup.
+func CheckNewName(name string) error {
+	if generatedSecret.MatchString(name) {
+		return errors.New("expected a name, but this is an API key or an admin token")
+	}
+	return nil
+}
 
 // NamesAll returns the Audit of a call whose result has its objects. Result is the type that the handler returns.
 func NamesAll[Result any](objects func(Result) []string) *Audit {

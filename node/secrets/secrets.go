@@ -7,6 +7,7 @@
 package secrets
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/internal/state/owned"
 	"github.com/meshgw/meshgw/internal/state/saved"
@@ -84,14 +86,15 @@ func (s *Secrets) Secrets() []api.Secret {
 
 // PutSecret writes a secret. It is on disk when it returns.
 func (s *Secrets) PutSecret(ask api.SecretRequest, source string) (api.Secret, error) {
+	nameErr := cmp.Or(checkName(ask.Name), admincalls.CheckNewName(ask.Name))
 	switch {
 	case !s.encrypted():
 		return api.Secret{}, api.NewProblem(
 			http.StatusConflict,
 			"this node has no keyring, with which it would encrypt the secrets: set --keyring on all nodes",
 		)
-	case checkName(ask.Name) != nil:
-		return api.Secret{}, api.NewProblem(http.StatusUnprocessableEntity, "name: %v", checkName(ask.Name))
+	case nameErr != nil:
+		return api.Secret{}, api.NewProblem(http.StatusUnprocessableEntity, "name: %v", nameErr)
 	case ask.Content == "" || len(ask.Content) > maxContent:
 		return api.Secret{}, api.NewProblem(
 			http.StatusUnprocessableEntity,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -52,6 +53,9 @@ func newKey(tenant string, r api.TenantKeyRequest, now time.Time) (key storedKey
 	key.record = record{tenant: tenant, keyName: cmp.Or(r.Name, newKeyName()), time: secondsOf(now)}
 	if !routetable.IsName(key.keyName) {
 		return key, "", invalid("name", errName)
+	}
+	if err := admincalls.CheckNewName(key.keyName); err != nil {
+		return key, "", invalid("name", err)
 	}
 	if key.expires, err = parseExpiry(r.Expires, now); err != nil {
 		return key, "", invalid("expires", err)

@@ -3,13 +3,10 @@ package tenants
 import (
 	"context"
 	"net/http"
-	"regexp"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
 )
-
-// generatedSecret matches the API keys and the admin tokens that nodes generate.
-var generatedSecret = regexp.MustCompile(`^(` + keyPrefix + `[A-Z2-7]{26}|` + api.AdminTokenPrefix + `[0-9a-f]{64})$`)
 
 // CreateTenant creates a tenant and its first key in one write. It fails if this node knows a tenant with the name.
 func (s *Store) CreateTenant(
@@ -78,9 +75,8 @@ func (d *draft) signUp(name string, r record) ([]uint64, error) {
 	if tenantInTables(d.tables, name) != nil {
 		return nil, nameIsTaken(name)
 	}
-	if generatedSecret.MatchString(name) { // the name would be in the logs and in every backup
-		return nil, api.NewProblem(http.StatusUnprocessableEntity,
-			"name: expected the name of a tenant, but this is an API key or an admin token")
+	if err := admincalls.CheckNewName(name); err != nil {
+		return nil, invalid("name", err)
 	}
 	if r.plan == "" {
 		return nil, invalid("plan", errNoPlan)

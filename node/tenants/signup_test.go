@@ -45,6 +45,20 @@ func TestASignUpWithAnotherTenantsKeyCreatesNothing(t *testing.T) {
 	}
 }
 
+func TestAPastedKeyOrTokenDoesNotBecomeAName(t *testing.T) {
+	t.Parallel()
+	r, _, key := pair(t)
+	for _, pasted := range []string{key, api.AdminTokenPrefix + hashOf("token")} {
+		named := api.TenantKeyRequest{Name: pasted}
+		_, ofTenant := r.CreateTenant(t.Context(), pasted, api.TenantSignUp{Plan: "free"}, asApplication)
+		_, ofFirstKey := r.CreateTenant(t.Context(), "globex", api.TenantSignUp{Plan: "free", Key: named}, asApplication)
+		_, ofKey := r.CreateTenantKey(t.Context(), "acme", named, asApplication)
+		for _, err := range []error{ofTenant, ofFirstKey, ofKey} {
+			wantProblem(t, err, http.StatusUnprocessableEntity, "this is an API key or an admin token")
+		}
+	}
+}
+
 func TestALateChangeOfPlanDoesNotRecreateATenant(t *testing.T) {
 	t.Parallel()
 	r, _, key := pair(t)
