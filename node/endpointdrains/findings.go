@@ -31,25 +31,21 @@ func findings(drains []api.EndpointDrain, now time.Time) (all []api.Finding) {
 }
 
 func findingOf(d api.EndpointDrain, now time.Time) api.Finding {
-	f := api.Finding{
-		Code:  "endpoint_drained",
-		What:  fmt.Sprintf("%s has drained %s", d.By, d.Text()),
-		Since: d.Since,
-		Next:  "meshgw endpoint undrain " + printable.ShellWord(d.URL),
-	}
-	if d.Upstream != "" {
-		f.Next += " --upstream " + printable.ShellWord(d.Upstream)
-	}
+	what := fmt.Sprintf("%s has drained %s", d.By, d.Text())
 	if d.Reason != "" {
-		f.What += fmt.Sprintf(" (%q)", d.Reason)
+		what += fmt.Sprintf(" (%q)", d.Reason)
+	}
+	next := "meshgw endpoint undrain " + printable.ShellWord(d.URL)
+	if d.Upstream != "" {
+		next += " --upstream " + printable.ShellWord(d.Upstream)
 	}
 	limit := reminder
 	if d.KeepSessions {
 		limit = sessionsReminder
 	}
-	if now.Sub(d.Since) >= limit {
-		f.Code = "endpoint_drain_forgotten"
-		f.What += ", and may have forgotten the drain"
+	if now.Sub(d.Since) < limit {
+		return api.Finding{Code: "endpoint_drained", What: what, Since: d.Since, Next: next}
 	}
-	return f
+	what += ", and may have forgotten the drain"
+	return api.Finding{Code: "endpoint_drain_forgotten", What: what, Since: d.Since, Next: next}
 }
