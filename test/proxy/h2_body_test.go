@@ -76,14 +76,14 @@ func TestALengthOfZeroArrivesIfTheClientSentIt(t *testing.T) {
 	}
 }
 
-// A body that has not begun holds up no request, whatever its length: the client may wait
-// for the answer first.
+// On a route that buffers nothing, a body that has not begun holds up no request, whatever its length: the client may
+// wait for the answer first.
 func TestNoRequestWaitsForABodyThatHasNotBegun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newVirtualNet(t)
 		up := n.startRecorder(nil)
-		g := n.startGateway(dataplane.Config{}, toUpstream(up.addr))
+		g := n.startGateway(dataplane.Config{}, unbuffered(toUpstream(up.addr)))
 		c := rawHTTP2Over(t, g.dial(t).Conn)
 		go io.Copy(io.Discard, c.Conn) // a connection in memory has no buffer for the gateway's frames
 		c.open(1, "POST", "/")
