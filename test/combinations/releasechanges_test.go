@@ -20,7 +20,26 @@ type knownChange struct {
 
 // knownChanges is emptied after each release.
 func knownChanges() []knownChange {
-	return []knownChange{}
+	var identityHeaders []string
+	for _, name := range []string{"claimed-user", "x-auth-user", "x-login-user", "x-subject", "x-token-user", "x-user"} {
+		for _, separator := range []string{"-", ".", "~"} {
+			identityHeaders = append(identityHeaders, "application header "+strings.ReplaceAll(name, "-", separator))
+		}
+	}
+	return []knownChange{
+		{
+			sentence: "An open route passed on a client's `Remote-User`",
+			routes:   `"auth"`,
+			request:  `;jsessionid=`,
+			aspects:  identityHeaders,
+		},
+		{
+			// The manual's two routes have different services, but the comparison gives them the same one.
+			sentence: "A route below a protected path made that path public without a warning",
+			routes:   `"name":"oauth2"`,
+			aspects:  []string{"refusal bypassed"},
+		},
+	}
 }
 
 func (k knownChange) appliesTo(d difference) bool {
