@@ -269,6 +269,7 @@ func TestUploadsThatWaitDoNotBlockTheirConnection(t *testing.T) {
 	done := make(chan struct{})
 	defer close(done)
 	g := start(t, proxytest.Config{
+		Routes: `routes: [{name: shop, upstream: "${SERVICE}", buffer_body: 0}]`,
 		Service: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPut {
 				<-done
