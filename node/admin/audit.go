@@ -64,7 +64,8 @@ func (a *auditor) record(call admincalls.Call, r *request, result any, status in
 		a.log.Error().Err(err).Str("record", record.ID).Msg("could not save an audit record, will try again")
 	}
 	// An event without a level passes every level's filter.
-	line := a.log.Log().Str(zerolog.LevelFieldName, zerolog.InfoLevel.String())
+	line := a.log.Log() //nolint:zerologlint // it is sent below, with its optional fields
+	line = line.Str(zerolog.LevelFieldName, zerolog.InfoLevel.String())
 	line = describeRequest(line, r, path, status).Str("role", record.Role)
 	if record.TokenID != "" {
 		line = line.Str("token_id", record.TokenID)

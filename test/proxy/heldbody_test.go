@@ -269,6 +269,7 @@ func TestAFullDuplexClientIsAnsweredBeforeItsBodyEnds(t *testing.T) {
 	}))
 	t.Cleanup(service.Close)
 	overAllProtocols(t, `routes: [{name: app, upstream: "`+service.URL+`"}]`, func(t *testing.T, s *protocolSite) {
+		t.Helper()
 		body, w := io.Pipe()
 		defer w.Close()
 		go io.WriteString(w, "first\n")

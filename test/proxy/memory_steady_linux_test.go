@@ -50,14 +50,15 @@ func clientOver(t *testing.T, protocol string) *http.Client {
 	return &http.Client{Transport: transport}
 }
 
-func beginGet(t *testing.T, c *http.Client, url string) *http.Response {
+// beginGet returns the status and the unread body of a response.
+func beginGet(t *testing.T, c *http.Client, url string) (status int, body io.Reader) {
 	t.Helper()
 	response, err := c.Get(url)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { response.Body.Close() })
-	return response
+	return response.StatusCode, response.Body
 }
 
 func mustRead(t *testing.T, body io.Reader, n int64) {
@@ -82,7 +83,7 @@ func withRoomForPages() dataplane.Config {
 // a row. By then it has disconnected every earlier client that it takes for stalled.
 func (g *gateway) outlastSilentClients(t *testing.T, base string) {
 	t.Helper()
-	go clientOver(t, "HTTP/1.1").Get(base + "/ballast") //nolint:bodyclose // it gets no response
+	go clientOver(t, "HTTP/1.1").Get(base + "/ballast") // it gets no response
 	for evicted := 1; evicted <= 2; evicted++ {
 		io.WriteString(g.dial(t), "\x16")
 		poll.Until(t, "a silent client is disconnected", func() bool {
@@ -102,19 +103,19 @@ func TestASteadyDownloadOutlastsAShortageOfMemory(t *testing.T) {
 			}
 			g := startSecureGateway(t, withRoomForPages(), toUpstream(startFilms(t)), secure)
 			base := tt.scheme + "://" + g.addr
-			film := beginGet(t, clientOver(t, tt.protocol), base+"/film")
-			mustRead(t, film.Body, 500_000) // enough for a minute
+			_, film := beginGet(t, clientOver(t, tt.protocol), base+"/film")
+			mustRead(t, film, 500_000) // enough for a minute
 
 			g.outlastSilentClients(t, base)
 			other := clientOver(t, tt.protocol)
 			for path, want := range map[string]int{"/film": 503, "/page": 200} {
-				response := beginGet(t, other, base+path)
-				if response.StatusCode != want {
-					t.Fatalf("%s got %d, want %d", path, response.StatusCode, want)
+				status, body := beginGet(t, other, base+path)
+				if status != want {
+					t.Fatalf("%s got %d, want %d", path, status, want)
 				}
-				io.Copy(io.Discard, response.Body)
+				io.Copy(io.Discard, body)
 			}
-			mustRead(t, film.Body, 16<<20)
+			mustRead(t, film, 16<<20)
 		})
 	}
 }
@@ -126,10 +127,10 @@ func TestASteadyDownloadOutlastsAShortageOfMemoryInAnotherRegion(t *testing.T) {
 	cfg.Node, cfg.Region = "us-1", "us"
 	eu, us := startLinked(t, "eu-1", "eu", spec, nil), startLinkedWith(t, cfg, spec, nil)
 	eu.knows("eu-1", "eu", "us-1", "us", us.link, 1000)
-	film := beginGet(t, clientOver(t, "HTTP/1.1"), "http://"+eu.addr+"/film")
-	mustRead(t, film.Body, 500_000)
+	_, film := beginGet(t, clientOver(t, "HTTP/1.1"), "http://"+eu.addr+"/film")
+	mustRead(t, film, 500_000)
 	us.outlastSilentClients(t, "http://"+us.addr)
-	mustRead(t, film.Body, 32<<20)
+	mustRead(t, film, 32<<20)
 }
 
 func TestTheBufferForAnEndpointFollowsTheSpeedOfTheDownload(t *testing.T) {
@@ -140,18 +141,18 @@ func TestTheBufferForAnEndpointFollowsTheSpeedOfTheDownload(t *testing.T) {
 			var toEndpoint windowClamps
 			cfg := dataplane.Config{MemoryBudget: 50 << 20, Dial: toEndpoint.dial} // too little for a boost
 			g := startSecureGateway(t, cfg, toUpstream(startFilms(t)), serverTLS(t))
-			film := beginGet(t, clientOver(t, protocol), "https://"+g.addr+"/film")
+			_, film := beginGet(t, clientOver(t, protocol), "https://"+g.addr+"/film")
 			held := func() int64 {
 				toEndpoint.mu.Lock()
 				defer toEndpoint.mu.Unlock()
 				return socket.Memory(socket.Raw(toEndpoint.conns[0]))
 			}
 			poll.Until(t, "a fast download has a large buffer", func() bool {
-				mustRead(t, film.Body, 2<<20)
+				mustRead(t, film, 2<<20)
 				return held() > 256<<10
 			})
 			poll.Until(t, "a slow download has a small buffer", func() bool {
-				mustRead(t, film.Body, 64<<10)
+				mustRead(t, film, 64<<10)
 				time.Sleep(80 * time.Millisecond)
 				return held() < 140<<10
 			})

@@ -34,6 +34,7 @@ func TestTheAuthServiceAndTheEndpointGetTheSameBody(t *testing.T) {
 		w.Header().Set("X-Saw", describeBody(r.ContentLength, body))
 	})
 	overAllProtocols(t, routes, func(t *testing.T, s *protocolSite) {
+		t.Helper()
 		for _, size := range []int{0, 1 << 10, 5 << 20} {
 			body := randomBody(size)
 			want := describeBody(int64(size), body)
