@@ -159,7 +159,8 @@ func (hs *homes) evictIdle(now time.Duration, most int) {
 			mesh := hs.meshState(now, k)
 			_, isIdle := pool.evictionCost(now, &mesh)
 			tokens, hasTokens := pool.(*tokenPool)
-			if isIdle && (!hasTokens || hs.isLikeNew(now, k, tokens) || tokens.hasStoodIn(&mesh) || hs.isSpare(now, k, tokens)) {
+			if isIdle &&
+				(!hasTokens || hs.isLikeNew(now, k, tokens) || tokens.hasStoodIn(&mesh) || hs.isSpare(now, k, tokens)) {
 				hs.forgetPool(k)
 			}
 		}
