@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -152,14 +151,12 @@ func TestALogThatNobodyReadsStopsNothing(t *testing.T) {
 				}
 			}
 			ask()
-			if !dies {
-				eventually(t, "lines are dropped and counted", func() error {
-					ask()
-					if a.metric(`meshgw_log_dropped_total{kind="request"}`) == 0 {
-						return errors.New("none yet")
-					}
-					return nil
-				})
+			// Lines are dropped after an amount of text, and not after a time.
+			for rounds := 0; !dies && a.metric(`meshgw_log_dropped_total{kind="request"}`) == 0; rounds++ {
+				if rounds == 250 {
+					t.Fatal("no line is counted as dropped after 100 MB")
+				}
+				ask()
 			}
 			a.terminate()
 			if code := a.end(); code != 0 {
