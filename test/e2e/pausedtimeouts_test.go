@@ -62,7 +62,7 @@ routes:
   - {name: pool, hosts: [pool], upstream: single}
   - {name: limit, hosts: [limit], upstream: http1, limits: [single]}
   - {name: mirror, hosts: [mirror], upstream: http1, mirror: {upstream: copy, percent: 100}}
-  - {name: http1, upstream: http1}
+  - {name: http1, upstream: http1, buffer_body: 0}
   - {name: h2c, hosts: [h2c], upstream: h2c}
 `, app.URL)))
 
