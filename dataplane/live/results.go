@@ -17,7 +17,8 @@ type regionResults struct {
 
 	failingSince atomic.Pointer[time.Time] // nil unless the region is failing
 
-	fault failover.Fault // what the log has said last; UpstreamState.regionMu guards it
+	fault       failover.Fault // what the log has said last; UpstreamState.regionMu guards it
+	recoveredAt time.Time      // when it last stopped failing; guarded by regionMu
 }
 
 // activeFor is how long a node's level counts as based on requests after the last response.
@@ -121,8 +122,8 @@ func (u *Upstream) hasNewFault(now time.Time, plan *RegionPlan) bool {
 	return judgement.Fault != home.ownJudgement.Fault
 }
 
-// settleResults ends the delays that keep no request away or make requests fail elsewhere, forgets the regions that plan
-// does not judge, and logs new verdicts. The caller holds regionMu.
+// settleResults ends the delays that keep no request away or send requests to no better place, forgets the regions that
+// plan does not judge, and logs new verdicts. The caller holds regionMu.
 func (p *Planner) settleResults(u *Upstream, plan *RegionPlan) {
 	for name := range u.Shared.results {
 		isJudged := func(r PlannedRegion) bool { return r.Region == name && r.results != nil }
@@ -138,7 +139,7 @@ func (p *Planner) settleResults(u *Upstream, plan *RegionPlan) {
 		if r.results == nil {
 			continue
 		}
-		if plan.Split.Moves[i].Stuck || failsMoved {
+		if plan.Split.Moves[i].Stuck || failsMoved || plan.isServedByJustRecovered(i) {
 			r.results.judge.EndDelay()
 		}
 		r.results.noteFault(plan.MadeAt, r.Judgement.Fault)
@@ -146,10 +147,28 @@ func (p *Planner) settleResults(u *Upstream, plan *RegionPlan) {
 	}
 }
 
-// noteFault records when the region began to fail.
+// justRecovered is how long after its recovery a region is no safer than another region that has recovered.
+const justRecovered = 30 * time.Second
+
+// isServedByJustRecovered reports whether a region other than the i-th gets requests and has only just recovered. Regions
+// that have failed together must not leave their requests to the first of them to recover. The caller holds regionMu.
+func (p *RegionPlan) isServedByJustRecovered(i int) bool {
+	for j := range p.Regions {
+		r := &p.Regions[j]
+		isServing := j != i && r.results != nil && r.Judgement.Fault == failover.NoFault && p.Share(j) > 0
+		if isServing && p.MadeAt.Sub(r.results.recoveredAt) < justRecovered {
+			return true
+		}
+	}
+	return false
+}
+
+// noteFault records when the region began to fail, and when it recovered. The caller holds regionMu.
 func (r *regionResults) noteFault(now time.Time, fault failover.Fault) {
 	if fault == failover.NoFault {
-		r.failingSince.Store(nil)
+		if r.failingSince.Swap(nil) != nil {
+			r.recoveredAt = now
+		}
 		return
 	}
 	r.failingSince.CompareAndSwap(nil, new(now))

@@ -86,3 +86,31 @@ func TestASharedOutageDoesNotOverloadTheFirstRegionToRecover(t *testing.T) {
 		})
 	}
 }
+
+// The first region to recover may be only a little overloaded, which no node notices. The others must not wait for that.
+//
+//test:seeds
+func TestRegionsThatHaveFailedTogetherTakeTheirRequestsBackAtOnce(t *testing.T) {
+	skipIfShort(t)
+	all := []int{regionAP, regionEU, regionUS}
+	for seed := range seeds(t, 1) {
+		withThreeRegions(t, seed, all, func(r *spillRun) {
+			const repaired, end = 27 * time.Second, 55 * time.Second
+			r.sendFor(end, seed, 15, 15, 15)
+			time.Sleep(6 * time.Second)
+			for _, region := range all {
+				r.set(region, serverErroring)
+			}
+			time.Sleep(15 * time.Second)
+			r.set(regionEU, serverHealthy)
+			time.Sleep(6 * time.Second)
+			r.set(regionUS, serverHealthy)
+			r.set(regionAP, serverHealthy)
+			r.clients.Wait()
+			for _, region := range all {
+				atHome := r.share(region, repaired+10*time.Second, end, r.isServedBy(region))
+				r.expectAtLeast(0.99, atHome, "the requests that their own region serves after the outage")
+			}
+		})
+	}
+}
