@@ -147,6 +147,7 @@ func TestARejectionBeforeTheEndOfTheBodyIsRelayed(t *testing.T) {
 	}
 }
 
+//test:long
 func TestTheTimeOfTheAuthServiceBeginsWhenTheBodyHasEnded(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
