@@ -22,7 +22,7 @@ import (
 	"github.com/meshgw/meshgw/test/poll"
 )
 
-const memoryLimit = 128 // MiB
+const memoryLimit = 88 // MiB
 
 // startLimited starts a node with a memory limit. When the test ends, it checks that the node has kept that limit.
 func (s *site) startLimited() *nodetest.Node {
@@ -37,10 +37,15 @@ func (s *site) startLimited() *nodetest.Node {
 	t.Cleanup(func() {
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.PID()))
 		check(t, err)
-		peak, err := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
-		check(t, err)
-		t.Logf("the node's peak resident memory was %d MiB", peak>>10)
-		if peak>>10 > memoryLimit {
+		mebibytes := func(field string) int {
+			size, err := strconv.Atoi(string(regexp.MustCompile(field + `:\s*(\d+)`).FindSubmatch(status)[1]))
+			check(t, err)
+			return size >> 10
+		}
+		// GOMEMLIMIT does not cover the pages of the program's file, which the kernel can drop.
+		peak := mebibytes("VmHWM") - mebibytes("RssFile")
+		t.Logf("the node's peak memory was %d MiB", peak)
+		if peak > memoryLimit {
 			t.Errorf("the node has exceeded its limit of %d MiB", memoryLimit)
 		}
 	})
@@ -65,7 +70,7 @@ func TestStalledUploadsStayWithinTheMemoryLimit(t *testing.T) {
 			defer uploads.Wait()
 			defer cancel()
 			var sent, ended atomic.Int64
-			const count = 500
+			const count = 600
 			for range count {
 				client := s.client(s.trusting())
 				body := io.MultiReader(noise(64<<10), counter{&sent}, noise(192<<10), stall{ctx.Done()})
