@@ -165,7 +165,7 @@ linters:
         # The rules of HTTP work on header fields, and not on an exchange or a route.
         http-rules:
           list-mode: lax
-          files: ["${config-path}/dataplane/{protocol/fieldvalue,feature/cache/httpcache,feature/cost/llmusage}/*.go", "!$test"]
+          files: ["${config-path}/dataplane/{protocol/fieldvalue,protocol/llmusage,feature/cache/httpcache}/*.go", "!$test"]
           allow:
             - github.com/meshgw/meshgw/dataplane/protocol/fieldvalue
             - github.com/meshgw/meshgw/dataplane/protocol/message
@@ -193,7 +193,7 @@ linters:
         features:
           list-mode: lax
           files: ["${config-path}/dataplane/feature/*/**", "!$test"]
-          allow: [github.com/meshgw/meshgw/dataplane/feature/cache/httpcache, github.com/meshgw/meshgw/dataplane/feature/cost/llmusage]
+          allow: [github.com/meshgw/meshgw/dataplane/feature/cache/httpcache]
           deny:
             - {pkg: github.com/meshgw/meshgw/dataplane$, desc: a feature reaches the data plane through feature.Host}
             - {pkg: github.com/meshgw/meshgw/dataplane/feature/, desc: a feature does not know the other features}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/feature"
-	"github.com/meshgw/meshgw/dataplane/feature/cost/llmusage"
 	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/protocol/llmusage"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
 )
@@ -28,8 +28,8 @@ type call struct {
 	operation llmusage.Operation
 	model     string // empty if it is unknown
 	size      int64  // bytes of the body as the client has sent it, or negative if unknown
-	prompt    llmusage.Prompt
-	request   llmusage.Request
+	prompt    *llmusage.Prompt
+	request   *llmusage.Request
 }
 
 // read scans the request for the given limits. It rejects x if the body cannot be read.
@@ -53,12 +53,10 @@ func (c *call) read(proxy feature.Proxy, x *exchange.Exchange, applicable []*liv
 	case x.Length == message.Chunked || x.Length > llmusage.FileSize || c.operation.DependsOnBody():
 		pieces = hold(x, exchange.Hold{Size: longestPrompt})
 	}
-	var scanned int64
-	for _, piece := range pieces {
-		c.prompt.Scan(piece)
-		c.request.Scan(piece)
-		scanned += int64(len(piece))
-	}
+	body := x.ScanCall(pieces)
+	c.prompt = &body.Prompt
+	c.request = &body.Request
+	scanned := body.Scanned()
 	c.model = c.request.Model(path)
 	if c.operation.DependsOnBody() && (c.request.MayHaveWork() || scanned < x.Length) {
 		c.operation = llmusage.Paid // a server may also ignore the end of the path and run the model

@@ -8,7 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/feature"
-	"github.com/meshgw/meshgw/dataplane/feature/cost/llmusage"
+	"github.com/meshgw/meshgw/dataplane/protocol/llmusage"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/feature"
-	"github.com/meshgw/meshgw/dataplane/feature/cost/llmusage"
 	"github.com/meshgw/meshgw/dataplane/live"
+	"github.com/meshgw/meshgw/dataplane/protocol/llmusage"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/dataplane/feature/cost/llmusage"
+	"github.com/meshgw/meshgw/dataplane/protocol/llmusage"
 )
 
 func scanRequest(body string, size int) *llmusage.Request {

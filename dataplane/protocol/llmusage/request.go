@@ -27,6 +27,7 @@ type Request struct {
 	isInArray  bool      // the open value at depth 2 is an array
 
 	parameters
+	further furtherModels
 }
 
 // parameters are the parts of a request that affect its cost.
@@ -135,21 +136,24 @@ func (r *Request) keep(text []byte) {
 	r.token = append(r.token, text[:min(len(text), longestToken-len(r.token))]...)
 }
 
+// scanString reads up to the next quote. It looks at no other byte than the backslashes before that, because strings
+// make up nearly all of a large request.
 func (r *Request) scanString(piece []byte) int {
-	for i, c := range piece {
-		if c != '"' && c != '\\' {
-			continue
-		}
-		r.keep(piece[:i+1])
-		if c == '\\' {
+	text, _, hasQuote := bytes.Cut(piece, []byte{'"'})
+	endsInEscape := (len(text)-len(bytes.TrimRight(text, `\`)))%2 == 1
+	if !hasQuote {
+		r.keep(piece)
+		if endsInEscape {
 			r.state = inEscape
-		} else {
-			r.endToken(r.scanned + int64(i) + 1)
 		}
-		return i + 1
+		return len(piece)
 	}
-	r.keep(piece)
-	return len(piece)
+	read := len(text) + 1
+	r.keep(piece[:read])
+	if !endsInEscape {
+		r.endToken(r.scanned + int64(read))
+	}
+	return read
 }
 
 // scanStructure reads a byte outside strings and literals.
@@ -180,6 +184,9 @@ func (r *Request) beginToken(kind state, c byte) {
 func (r *Request) open(bracket byte) {
 	r.depth++
 	r.hasKey = false
+	if r.depth == 3 {
+		r.further.isInObject = r.further.listsObjects && r.isInArray && bracket == '{'
+	}
 	switch {
 	case r.depth == 2:
 		r.isInArray = bracket == '['
@@ -219,10 +226,15 @@ func (r *Request) resetOptions(edit Edit) {
 func (r *Request) endToken(end int64) {
 	r.state = betweenEvents
 	switch {
+	case r.depth == 3 && r.further.isInObject:
+		r.endElementToken()
 	case r.depth > len(r.keys):
 	case r.depth == 2 && r.isInArray:
 		if r.keys[0] == "prompt" && r.token[0] == '"' {
 			r.prompts++
+		}
+		if r.further.listsNames {
+			r.addFurtherModel()
 		}
 	case !r.hasKey:
 		r.hasKey = true
@@ -259,6 +271,7 @@ func (r *Request) setKey(key string) {
 		}
 		return
 	}
+	r.further.beginMember(key)
 	r.hasWork = r.hasWork || (key != "metadata" && key != "items")
 	if strings.EqualFold(key, "model") { // servers that are written in Go ignore the case
 		r.models++
@@ -266,6 +279,9 @@ func (r *Request) setKey(key string) {
 }
 
 func (r *Request) setValue(end int64) {
+	if r.further.listsNames { // a server may accept a name in place of a list
+		r.addFurtherModel()
+	}
 	switch r.keys[0] {
 	case "model":
 		if r.token[0] == '"' {

@@ -3,7 +3,7 @@ package llmusage_test
 import (
 	"testing"
 
-	"github.com/meshgw/meshgw/dataplane/feature/cost/llmusage"
+	"github.com/meshgw/meshgw/dataplane/protocol/llmusage"
 )
 
 func TestTheEndOfAPathNamesItsOperation(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/dataplane/feature/cost/llmusage"
+	"github.com/meshgw/meshgw/dataplane/protocol/llmusage"
 )
 
 const estimatedInput = 99

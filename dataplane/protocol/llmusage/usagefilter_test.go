@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/meshgw/meshgw/dataplane/feature/cost/llmusage"
+	"github.com/meshgw/meshgw/dataplane/protocol/llmusage"
 )
 
 func filtered(body string, size int) string {
