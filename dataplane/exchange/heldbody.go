@@ -3,7 +3,6 @@ package exchange
 import (
 	"errors"
 	"io"
-	"slices"
 	"sync"
 
 	"github.com/meshgw/meshgw/dataplane/budget"
@@ -22,16 +21,10 @@ type HeldBody struct {
 
 	mu      sync.Mutex // guards changes of the rest once an upload has begun
 	pieces  [][]byte   // the client's own bytes; nil once they are being freed
-	edit    bodyEdit
+	edit    replacement
 	unread  [][]byte // what is left to read of the edited pieces
 	charged int64    // bytes of the memory budget
 	isKept  bool
-}
-
-// bodyEdit replaces the bytes from start up to end with text. The zero value changes nothing.
-type bodyEdit struct {
-	start, end int64
-	text       []byte
 }
 
 // HeldBody returns the request's body if it is held, and else nil. A small body is in Buffered instead.
@@ -146,23 +139,6 @@ func (b *HeldBody) hasRoom() bool {
 	}
 	last := b.pieces[len(b.pieces)-1]
 	return len(last) < cap(last)
-}
-
-// EditBody replaces the bytes from start up to end of the request body with text. It changes nothing and returns false
-// unless the whole body is in memory. A body can be edited once.
-func (x *Exchange) EditBody(start, end int64, text string) bool {
-	switch b := x.HeldBody(); {
-	case x.Body == nil:
-		x.Buffered = slices.Concat(x.Buffered[:start], []byte(text), x.Buffered[end:])
-		x.Memory.Add(int64(cap(x.Buffered)))
-	case b.IsWhole():
-		b.edit = bodyEdit{start: start, end: end, text: []byte(text)}
-		b.Rewind()
-	default:
-		return false
-	}
-	x.Length += int64(len(text)) - (end - start)
-	return true
 }
 
 // appendRange appends the parts of pieces that hold the bytes from start up to end, without copying the bytes.

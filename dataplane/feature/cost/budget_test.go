@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 )
 
@@ -335,4 +336,44 @@ func TestWithholdingTheUsageDelaysNoEarlierEvent(t *testing.T) {
 	})
 	g.abort(g.post("/v1/chat/completions", `{"stream":true}`), 1)
 	g.expectUsed("tokens", 5000)
+}
+
+func TestAProviderThatRejectsTheEditGetsTheOriginalBodyOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		tokens, toEdited, toOriginal int
+		wantStatus, wantRequests     int
+	}{
+		"a small request":        {100, 400, 200, 200, 2},
+		"a large request":        {50_000, 422, 200, 200, 2},
+		"the request is invalid": {50_000, 400, 400, 400, 2},
+		"another error":          {100, 404, 200, 404, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			body := padded(c.tokens, `"stream":true`)
+			var requests atomic.Int64
+			g := start(t, asking, "limits: [tokens]", func(w http.ResponseWriter, r *http.Request) {
+				requests.Add(1)
+				got, _ := io.ReadAll(r.Body)
+				w.Header().Set("Content-Type", "text/event-stream")
+				switch {
+				case string(got) == body:
+					w.WriteHeader(c.toOriginal)
+					io.WriteString(w, textEvent+usageEvent)
+				case strings.Contains(string(got), "include_usage"):
+					w.WriteHeader(c.toEdited)
+				default:
+					t.Errorf("the service got %d bytes, which are neither of the two bodies", len(got))
+				}
+			})
+			for range 2 { // the connections stay usable
+				got := g.send(g.post("/v1/chat/completions", body))
+				if sent := int(requests.Swap(0)); got.Status != c.wantStatus || sent != c.wantRequests {
+					t.Errorf("got %d after %d requests, want %+v", got.Status, sent, c)
+				}
+				if got.Status == http.StatusOK && got.Body != textEvent+usageEvent {
+					t.Errorf("got %q, want the provider's own stream", got.Body)
+				}
+			}
+		})
+	}
 }

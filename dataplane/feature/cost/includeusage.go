@@ -18,9 +18,8 @@ func (m *meter) askForUsage(x *exchange.Exchange) {
 	if m.call.operation != llmusage.Completion || !slices.ContainsFunc(m.reservations, includesUsage) {
 		return
 	}
-	edit, ok := m.call.request.UsageEdit()
-	if ok && x.EditBody(edit.Start, edit.End, edit.Text) {
-		m.hasAskedForUsage = true
+	if edit, ok := m.call.request.UsageEdit(); ok {
+		x.EditBody(edit.Start, edit.End, edit.Text)
 	}
 }
 

@@ -22,8 +22,6 @@ type meter struct {
 	hasTokens    bool // a limit counts tokens
 	call         call // is empty unless hasTokens is true
 
-	hasAskedForUsage bool // the gateway has added include_usage to the request
-
 	hasResponse bool
 	hasFailed   bool             // forwarding has failed, or the status is 400 or above
 	headerCosts map[string]int64 // the valid costs in the response, by header
@@ -71,7 +69,7 @@ func (m *meter) Response(x *exchange.Exchange) *feature.Response {
 	if m.hasTokens && isScannable(response.Fields) {
 		m.body.ResponseBody = x.Attempt.Body
 		x.Attempt.Body = &m.body
-		if m.hasAskedForUsage && !m.hasFailed {
+		if x.IsEdited() && !m.hasFailed {
 			return withholdUsage(x)
 		}
 	}

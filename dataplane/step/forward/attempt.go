@@ -18,6 +18,7 @@ import (
 func (fw *Forwarder) attempt(x *exchange.Exchange, a *admission, begun time.Time) record {
 	e := a.endpoint
 	rewindBody(x)
+	x.ApplyEdit(!x.Attempt.OmitsEdit)
 	if a.slot.IsMoved() {
 		begun = time.Now() // the request may have waited for room
 	}

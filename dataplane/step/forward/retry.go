@@ -2,6 +2,7 @@ package forward
 
 import (
 	"math/rand/v2"
+	"net/http"
 	"time"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
@@ -15,6 +16,10 @@ import (
 func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *record) (next admission, lacksRoom bool) {
 	switch f.ending {
 	case answered:
+		if x.IsEdited() && mayRejectEdit(x) {
+			x.Attempt.OmitsEdit = true
+			return fw.admit(x, x.Attempt.Endpoint, f.endedAt), false
+		}
 		return admission{}, false
 	case remoteFull:
 		next = fw.admitAfterRefusal(x, f.endedAt)
@@ -39,6 +44,14 @@ func (fw *Forwarder) nextAttempt(x *exchange.Exchange, f *record) (next admissio
 		fw.Metrics.Retries.Inc()
 	}
 	return next, next.endpoint == nil
+}
+
+// mayRejectEdit reports whether the response may be due to the gateway's edit of the body, and the client's own body
+// can still be sent. That is no retry, because the endpoint has refused to do any work.
+func mayRejectEdit(x *exchange.Exchange) bool {
+	status := x.Attempt.Response.Status
+	isInvalid := status == http.StatusBadRequest || status == http.StatusUnprocessableEntity
+	return isInvalid && x.HasBodyForRetry() && hasTimeFor(x, 0)
 }
 
 // nextEndpoint returns the endpoint for another attempt after f, or nil if there must be none.
