@@ -19,6 +19,7 @@ const (
 	ImportKeyRenamed     = "key_renamed"
 	ImportKeyNameKept    = "key_name_kept"
 	ImportExpiryKept     = "expiry_kept"
+	ImportScopesKept     = "scopes_kept"
 	ImportSuspensionKept = "suspension_kept"
 	ImportTenantSkipped  = "tenant_skipped"
 	ImportCellKept       = "cell_kept"
@@ -32,8 +33,8 @@ const MaxImportExamples = 10
 type TenantImportEffect struct {
 	// A change is `tenant_created`, `key_added`, `key_revoked`, `plan_changed`, `priority_changed`,
 	// `billing_day_changed`, `cell_set`, `regions_set`, `suspended` or `expiry_shortened`. The kinds `key_renamed`,
-	// `key_name_kept`, `expiry_kept`, `suspension_kept`, `cell_kept`, `regions_kept` and `tenant_skipped` mean
-	// that the mesh now differs from the import.
+	// `key_name_kept`, `expiry_kept`, `scopes_kept`, `suspension_kept`, `cell_kept`, `regions_kept` and
+	// `tenant_skipped` mean that the mesh now differs from the import.
 	Kind string `json:"kind"`
 
 	Count int                   `json:"count"` // The number of tenants or keys.

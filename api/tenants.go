@@ -40,6 +40,9 @@ type TenantKey struct {
 	Created time.Time `json:"created"`          // When the key was created.
 	Expires time.Time `json:"expires,omitzero"` // When the key expires. It is absent if the key does not expire.
 	Expired bool      `json:"expired"`          // Whether the key has expired.
+
+	// The key's scopes. If they are absent, the key is admitted on all routes of the tenant's plan.
+	Scopes *[]string `json:"scopes,omitempty"`
 }
 
 // TenantPage is one page of the stored tenants.
@@ -120,6 +123,10 @@ type TenantKeyRequest struct {
 
 	// The SHA-256 hash of an existing key, in hexadecimal. If it is absent, the node generates a key.
 	SHA256 string `json:"sha256,omitempty"`
+
+	// Restricts the key to the routes that list one of these 1 to 32 scopes. They cannot be changed later. If they are
+	// absent, the key is admitted on all routes of the tenant's plan.
+	Scopes *[]string `json:"scopes,omitempty"`
 }
 
 // TenantKeyRevocation names the key to revoke. Set exactly one of its fields.

@@ -64,12 +64,30 @@ type TenantRecord struct {
 	FromRoutes bool `json:"from_routes,omitempty"`
 }
 
+// BatchWeight returns how much of MaxTenantKeyBatch a client should reserve for the record's keys. A key with long scopes
+// counts as several keys, so that the batch fits into a request.
+func (t TenantRecord) BatchWeight() int {
+	const bytesPerKey = 256 // about the size of a key's other fields
+	size := 0
+	for _, key := range t.Keys {
+		if key.Scopes != nil {
+			for _, scope := range *key.Scopes {
+				size += len(scope) + len(`"",`)
+			}
+		}
+	}
+	return len(t.Keys) + size/bytesPerKey
+}
+
 // TenantKeyRecord is an API key in an export or an import.
 type TenantKeyRecord struct {
 	Name    string    `json:"name,omitempty"`   // The name of the key. If it is absent, an import chooses a name.
 	SHA256  string    `json:"sha256"`           // The SHA-256 hash of the key, in hexadecimal.
 	Created time.Time `json:"created,omitzero"` // When the key was created.
 	Expires time.Time `json:"expires,omitzero"` // When the key expires. An import shortens the expiry of a stored key, but never extends it.
+
+	// The key's scopes. An import never changes those of a stored key, and fails if that key has more rights.
+	Scopes *[]string `json:"scopes,omitempty"`
 }
 
 // RevokedKey is a revocation in an export or an import.

@@ -119,6 +119,12 @@ type APIKey struct {
 	// Lets the upstream get the parameter `query`, at the end of the query.
 	// Default: `false`.
 	PassQuery bool `json:"pass_query,omitempty"`
+
+	// Admits the stored keys that have one of these scopes. Keys without scopes are always admitted. The route needs
+	// `plans`.
+	// Allowed: up to 32 names of up to 64 letters, digits and `:._-/`.
+	// Default: keys with scopes get 403.
+	Scopes []string `json:"scopes,omitzero"`
 }
 
 // Basic accepts the users of a password file (HTTP Basic authentication).

@@ -207,7 +207,7 @@ func queryKeysOf(rules []*CompiledRoute) map[string]bool {
 // isIdentity reports whether the header's value has a placeholder for something that authentication has verified.
 func (f *Field) isIdentity() bool {
 	verified := []Variable{
-		Claim, TenantName, TenantPlan, TenantKeyName,
+		Claim, TenantName, TenantPlan, TenantKeyName, TenantKeyScopes,
 		ClientCertVerify, ClientCertSubject, ClientCertIssuer, ClientCertSerial, ClientCertPEM,
 	}
 	return slices.ContainsFunc(f.Parts, func(p Part) bool { return slices.Contains(verified, p.Variable) })

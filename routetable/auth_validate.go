@@ -47,6 +47,7 @@ func (v *validator) auth(at string, r *Route, a *Auth) {
 	}
 	if a.APIKey != nil {
 		v.queryKey(at+".api_key", a.APIKey)
+		v.scopes(at+".api_key.scopes", r, a.APIKey.Scopes)
 	}
 	if a.APIKey != nil && a.APIKey.Header != "" {
 		v.HeaderName(at+".api_key.header", a.APIKey.Header)
@@ -378,6 +379,18 @@ func (v *validator) queryKey(at string, k *APIKey) {
 	}
 	if k.PassQuery && k.Query == "" {
 		v.errorf(at+".pass_query", "needs query")
+	}
+}
+
+func (v *validator) scopes(at string, r *Route, scopes []string) {
+	if scopes == nil {
+		return
+	}
+	if err := CheckScopes(scopes); err != nil {
+		v.errorf(at, "%v", err)
+	}
+	if len(r.Plans) == 0 {
+		v.errorf(at, "needs plans on the route, because only the keys of stored tenants have scopes")
 	}
 }
 

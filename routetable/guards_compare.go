@@ -98,9 +98,13 @@ func (r *Route) impliesAuthOf(other *Route) bool {
 	return len(r.Auth) > 0 && !slices.ContainsFunc(r.Auth, isForeign)
 }
 
-// implies reports whether a is the same method as other, and at least as strict about claims.
+// implies reports whether a is the same method as other, and at least as strict about claims and scopes.
 func (a Auth) implies(other Auth) bool {
 	switch {
+	case a.APIKey != nil && other.APIKey != nil:
+		ours := *a.APIKey
+		ours.Scopes = other.APIKey.Scopes
+		return reflect.DeepEqual(&ours, other.APIKey) && areIn(a.APIKey.Scopes, other.APIKey.Scopes)
 	case a.JWT != nil && other.JWT != nil:
 		ours := *a.JWT
 		ours.Require = other.JWT.Require

@@ -53,6 +53,8 @@ const (
 	TenantKeyName // empty unless the API key of a stored tenant has identified the client
 
 	RequestSubdomain // the part of the host that the route's wildcard has matched
+
+	TenantKeyScopes // separated by commas; empty for a key without scopes, and wherever TenantKeyName is
 )
 
 const (
@@ -68,7 +70,7 @@ func variables() []string {
 		"error.status", "error.reason", headerPlaceholder + "NAME", "request.port", "request.uri",
 		"client.cert.verify", "client.cert.subject", "client.cert.issuer", "client.cert.serial", "client.cert.pem",
 		claimPlaceholder + "NAME", "request.authority", parameterPlaceholder + "NAME", "tenant.plan", "tenant.key_name",
-		"request.subdomain",
+		"request.subdomain", "tenant.key_scopes",
 	}
 }
 

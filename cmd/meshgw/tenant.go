@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -278,7 +279,12 @@ func printTenant(w io.Writer, tenant api.Tenant) error {
 	}
 	printf(w, "\n")
 	t := newTable(w)
-	printf(t, "KEY\tCREATED\tEXPIRES\n")
+	hasScopes := slices.ContainsFunc(tenant.Keys, func(key api.TenantKey) bool { return key.Scopes != nil })
+	printf(t, "KEY\tCREATED\tEXPIRES")
+	if hasScopes {
+		printf(t, "\tSCOPES")
+	}
+	printf(t, "\n")
 	for _, key := range tenant.Keys {
 		expires := "never"
 		if !key.Expires.IsZero() {
@@ -287,7 +293,14 @@ func printTenant(w io.Writer, tenant api.Tenant) error {
 		if key.Expired {
 			expires += " (expired)"
 		}
-		printf(t, "%s\t%s\t%s\n", key.Name, key.Created.Format(time.RFC3339), expires)
+		printf(t, "%s\t%s\t%s", key.Name, key.Created.Format(time.RFC3339), expires)
+		switch {
+		case key.Scopes != nil:
+			printf(t, "\t%s", strings.Join(*key.Scopes, ","))
+		case hasScopes:
+			printf(t, "\t(all routes)")
+		}
+		printf(t, "\n")
 	}
 	return t.Flush()
 }

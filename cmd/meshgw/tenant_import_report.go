@@ -81,6 +81,7 @@ var effectWordings = map[string]effectWording{
 	api.ImportExpiryKept: {
 		"kept the expiry of", "keep the expiry of", "key", "only 'meshgw tenant key expire' extends an expiry",
 	},
+	api.ImportScopesKept: {"kept the scopes of", "keep the scopes of", "key", "a key's scopes never change"},
 	api.ImportSuspensionKept: {
 		"kept the suspension of", "keep the suspension of", "tenant", "only 'meshgw tenant resume' ends a suspension",
 	},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,7 +27,8 @@ func tenantKeyCreateCommand() *cobra.Command {
 		Long: `Standard output has only the new key. The mesh stores its hash, so the key cannot be
 shown again. With --sha256, the tenant gets an existing key, and no key is printed.`,
 		Example: `  meshgw tenant key create acme --name ci
-  meshgw tenant key create acme --name trial --expires 30d`,
+  meshgw tenant key create acme --name trial --expires 30d
+  meshgw tenant key create acme --name dashboard --scopes orders:read`,
 		Args: cobra.ExactArgs(1),
 	}
 	var ask api.TenantKeyRequest
@@ -46,6 +48,17 @@ func addKeyFlags(cmd *cobra.Command, ask *api.TenantKeyRequest, nameFlag string)
 	cmd.Flags().StringVar(&ask.Expires, "expires", "",
 		"when the key expires: a duration such as 90d, a date in UTC, or an RFC 3339 time (default: never)")
 	cmd.Flags().StringVar(&ask.SHA256, "sha256", "", "SHA-256 `HASH` of an existing key, in hexadecimal")
+	cmd.Flags().Func("scopes",
+		"admit the key only on routes that list one of these `SCOPES`, separated by commas (default: on all routes)",
+		func(text string) error {
+			if ask.Scopes == nil {
+				ask.Scopes = new([]string)
+			}
+			for scope := range strings.SplitSeq(text, ",") { // an empty text gives an empty name, which nodes refuse
+				*ask.Scopes = append(*ask.Scopes, strings.TrimSpace(scope))
+			}
+			return nil
+		})
 }
 
 // checkKeyFlags keeps an unset variable in a script from selecting a default.

@@ -118,6 +118,8 @@ func (h *Writer) appendPart(b []byte, x *exchange.Exchange, p *routetable.Part) 
 		return b
 	case routetable.TenantKeyName:
 		return append(b, x.APIKey.Name...)
+	case routetable.TenantKeyScopes:
+		return append(b, x.APIKey.Scopes...)
 	case routetable.NodeName:
 		return append(b, h.node...)
 	case routetable.NodeRegion:

@@ -26,16 +26,18 @@ func (p *Table) IdentifyAPIKey(
 
 func (p *Table) identifyHash(rule *routetable.CompiledRoute, sum [32]byte) (*Tenant, credentials.KeyLabel) {
 	t := p.tenantByHash(rule, sum)
-	if p.stored == nil || len(rule.Plans) == 0 || (t != nil && !t.IsStored()) {
+	if p.stored == nil || (t == nil && len(rule.Plans) == 0) {
 		return t, credentials.KeyLabel{}
 	}
 	label := p.stored.LabelOf(sum)
-	if t != nil {
-		// The key may have expired since the first lookup.
-		return t, credentials.KeyLabel{Tenant: t.Name, Name: label.Name}
-	}
-	if !label.Expired {
+	switch {
+	case t == nil && label.Expired:
+		return nil, label
+	case t != nil && !t.IsStored(): // a stored key keeps its scopes even if the route table lists its hash
+		return t, credentials.KeyLabel{Scopes: label.Scopes}
+	case t == nil || label.Tenant != t.Name: // a key that is revoked between the lookups must not lose its scopes
 		return nil, credentials.KeyLabel{}
 	}
-	return nil, label
+	label.Expired = false // the key may have expired since the first lookup
+	return t, label
 }

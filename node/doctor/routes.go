@@ -46,6 +46,7 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 		r.reported("region_without_nodes"),
 		r.partialMaintenance(),
 		r.reported("tenant_clash"),
+		r.reported("key_scopes_differ"),
 		r.reported("tenants_misplaced"),
 		r.reported("tenants_unserved"),
 		r.reported("feature_failing"),

@@ -117,8 +117,8 @@ func (s *Store) Calls() []admincalls.Call {
 			Body:   api.TenantKeyRequest{}, OptionalBody: true, Result: api.TenantChange{},
 			Statuses: admincalls.Statuses{
 				404: unknown,
-				409: "The name or the key is in use, the key is revoked, or a bound is reached.",
-				422: "The name, the expiry or the hash is invalid.",
+				409: "The name or the key is in use, the key is revoked or has other scopes, or a bound is reached.",
+				422: "The name, the expiry, a scope or the hash is invalid.",
 				507: admincalls.DiskFull,
 			},
 			Audit:  audit,
@@ -145,7 +145,7 @@ func (s *Store) Calls() []admincalls.Call {
 			Roles: admincalls.Write | admincalls.Tenants,
 			Needs: datastate.Damaged,
 			About: "Create a stored tenant with its first API key. Only this response has the key. " +
-				"Two nodes can accept the same name at the same moment, so use your own ID of the customer as the name.",
+				"Without `wait=all`, two nodes can accept the same name at the same moment.",
 			Params: params,
 			Query:  admincalls.Strict,
 			Body:   api.TenantSignUp{}, Result: api.TenantChange{},
@@ -207,7 +207,7 @@ func (s *Store) Calls() []admincalls.Call {
 			Body:  api.TenantBatch{}, Result: api.TenantImport{},
 			Statuses: admincalls.Statuses{
 				404: "The route table lacks a tenant that has `from_routes`.",
-				409: "A name or a key belongs to another tenant, or a bound is reached.",
+				409: "A name or a key belongs to another tenant, a stored key has more rights than its record, or a bound is reached.",
 				422: "A field is invalid.",
 				507: admincalls.DiskFull,
 			},

@@ -144,7 +144,7 @@ func (s *Store) RemoveTenant(ctx context.Context, name string, o api.TenantOptio
 			}
 		}
 		for _, sum := range a.hashes {
-			d.setHash(kindKey, sum, nil)
+			d.deleteKey(sum)
 		}
 		return nil
 	}

@@ -21,6 +21,7 @@ type change struct {
 	api.TenantOptions
 
 	isExclusive bool // see Store.commitMu
+	isSignUp    bool // see meshForSignUp
 
 	// fill checks the change against the index, and adds its entries to the draft. Its errors are *api.Problem.
 	fill func(*draft) error
@@ -39,7 +40,8 @@ type draft struct {
 	writes     map[string]*record // by entry; nil deletes the entry
 	relied     []string           // unchanged entries that a node must have before it confirms the change
 	newTenants int
-	newKeys    int // keys and revocations, less those that the draft deletes
+	newKeys    int                    // keys and revocations, less those that the draft deletes
+	newScopes  []routetable.KeyScopes // of the keys that the draft adds
 	warnings   []string
 }
 
@@ -58,7 +60,7 @@ func (s *Store) commit(ctx context.Context, c change) (warnings []string, wait *
 		d.warn("%s", gap)
 	}
 	if c.Wait != "" && !c.DryRun {
-		wait = s.await(ctx, slices.AppendSeq(d.relied, maps.Keys(d.writes)), c.TenantOptions)
+		wait = s.await(ctx, slices.AppendSeq(d.relied, maps.Keys(d.writes)), c)
 	}
 	return d.warnings, wait, nil
 }
@@ -79,6 +81,9 @@ func (s *Store) save(c change, d *draft) error {
 			return nil, err
 		}
 		if err := d.checkLeaks(); err != nil {
+			return nil, err
+		}
+		if err := d.checkNewScopes(s.cfg.CheckUpgraded); err != nil {
 			return nil, err
 		}
 		if err := d.checkBounds(); err != nil || c.DryRun {

@@ -29,7 +29,9 @@ const (
 	kindRegions    = "g" // g/NAME/ID has a later list of regions, which may be empty
 	kindSuspension = "s" // s/NAME/ID exists while the tenant is suspended
 	kindKey        = "k" // k/HASH has the tenant, the ID, the key's name, the time and the expiry
-	kindRevocation = "r" // r/HASH has the tenant, the key's name and the time; it wins over k/HASH
+	kindRevocation = "r" // r/HASH has the tenant, the key's name and the time; it wins over both kinds of keys
+
+	kindScopedKey = "ks" // ks/HASH is like k/HASH, and also has the key's scopes; it wins over k/HASH
 )
 
 // tenantKinds are the kinds of entries that have a name and an ID.
@@ -44,8 +46,9 @@ type record struct {
 	keyName  string
 	plan     string
 	priority string
-	time     int64 // seconds since 1970
-	expires  int64 // seconds since 1970; zero means never
+	time     int64  // seconds since 1970
+	expires  int64  // seconds since 1970; zero means never
+	scopes   []byte // a routetable.KeyScopes
 
 	billingDay   int
 	hasNewExpiry bool // an earlier export may have the key with a later expiry
@@ -76,6 +79,7 @@ func (r *record) fields() protofields.Message {
 		11: &r.regions,
 		12: &r.cellTime,
 		13: &r.regionsTime,
+		14: &r.scopes,
 		20: &r.from,
 		21: &r.until,
 		22: &r.quotas,

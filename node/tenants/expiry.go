@@ -85,7 +85,7 @@ func (d *draft) setExpiry(tenant string, selected keySelector, expires int64) (n
 			d.warn("the key %s had expired, and now works again", k.keyName)
 		}
 		k.changeExpiry(expires)
-		d.setHash(kindKey, k.sum, &k.record)
+		d.writeKey(k.sum, &k.record)
 	}
 	return keys[0].keyName, nil
 }

@@ -37,7 +37,7 @@ func (x *index) exportTenants(after string) (page api.TenantBatch) {
 	keys := 0
 	for _, name := range x.namesAfter(after) {
 		t := x.export(x.find(name))
-		keys += len(t.Keys)
+		keys += t.BatchWeight()
 		if len(page.Tenants) == api.MaxTenantBatch || (keys > api.MaxTenantKeyBatch && len(page.Tenants) > 0) {
 			page.Next = page.Tenants[len(page.Tenants)-1].Name
 			return page
@@ -74,6 +74,7 @@ func (x *index) export(a *account) api.TenantRecord {
 			SHA256:  hex.EncodeToString(k.sum[:]),
 			Created: timeOf(k.time),
 			Expires: timeOf(k.expires),
+			Scopes:  k.keyScopes().List(),
 		})
 	}
 	return t

@@ -7,8 +7,12 @@ import (
 	"github.com/meshgw/meshgw/node/doctor"
 )
 
-// Findings reports where the route table does not fit the tenants.
-func (s *Store) Findings() []api.Finding { return s.Problems().Findings() }
+// Findings reports where the route table does not fit the tenants, and the keys that were added with different scopes.
+func (s *Store) Findings() []api.Finding {
+	const replaceKey = "meshgw tenant key revoke TENANT KEY_NAME # after the customer has got a new key"
+	return append(s.Problems().Findings(),
+		doctor.Each("key_scopes_differ", s.ReplacedScopes(doctor.MaxPerCode), replaceKey)...)
+}
 
 // Problems describes where a route table does not fit the tenants.
 type Problems struct {

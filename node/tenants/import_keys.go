@@ -116,6 +116,10 @@ func (im *importer) checkKey(tenant string, k api.TenantKeyRecord) (key storedKe
 	case im.hashes[sum]:
 		return key, false, invalid("sha256", errors.New("the import has this key twice"))
 	}
+	scopes, err := routetable.NewKeyScopes(k.Scopes)
+	if err != nil {
+		return key, false, invalid("scopes", err)
+	}
 	im.hashes[sum] = true
 	if name, isRevoking := im.revoking[sum]; isRevoking || im.isBarred(sum, im.tables) {
 		skipped := api.SkippedKey{Tenant: tenant, Name: cmp.Or(k.Name, name, im.revoked[sum].key)}
@@ -123,8 +127,7 @@ func (im *importer) checkKey(tenant string, k api.TenantKeyRecord) (key storedKe
 		return key, false, nil
 	}
 	if ref, isStored := im.key(sum); isStored && ref.owner.name == tenant {
-		im.updateKey(sum, k)
-		return key, false, nil
+		return key, false, im.updateKey(sum, k, scopes)
 	}
 	moving := ""
 	if im.mayMove {
@@ -133,17 +136,25 @@ func (im *importer) checkKey(tenant string, k api.TenantKeyRecord) (key storedKe
 	if err := im.checkHashIsFree("sha256", sum, moving); err != nil {
 		return key, false, err
 	}
-	r := record{tenant: tenant, keyName: k.Name}
+	r := record{tenant: tenant, keyName: k.Name, scopes: []byte(scopes)}
 	r.time = secondsOf(cmp.Or(k.Created, im.now))
 	r.expires = secondsOf(k.Expires)
 	return storedKey{r, sum}, true, nil
 }
 
 // updateKey compares a stored key with its record. It never extends the expiry, so that an old export revives no key.
-func (im *importer) updateKey(sum hash, k api.TenantKeyRecord) {
-	entry := hashEntry(kindKey, sum)
+// It fails if the key would keep a right that the record denies it.
+func (im *importer) updateKey(sum hash, k api.TenantKeyRecord, scopes routetable.KeyScopes) error {
+	entry := im.keyEntry(sum)
 	im.relied = append(im.relied, entry)
 	stored, _ := im.read(entry)
+	if !scopes.Covers(stored.keyScopes()) {
+		return otherScopes(&stored)
+	}
+	if scopes != stored.keyScopes() {
+		im.report(api.ImportScopesKept, stored.tenant, stored.keyName,
+			fmt.Sprintf("has %s, but the import has %s", scopesText(stored.keyScopes()), scopesText(scopes)))
+	}
 	if k.Name != "" && k.Name != stored.keyName {
 		im.report(api.ImportKeyNameKept, stored.tenant, stored.keyName, "the import says "+k.Name)
 	}
@@ -154,11 +165,12 @@ func (im *importer) updateKey(sum hash, k api.TenantKeyRecord) {
 		im.report(api.ImportExpiryShortened, stored.tenant, stored.keyName,
 			fromTo(expiryText(stored.expires), expiryText(expires)))
 		stored.changeExpiry(expires)
-		im.setHash(kindKey, sum, &stored)
+		im.writeKey(sum, &stored)
 	default:
 		im.report(api.ImportExpiryKept, stored.tenant, stored.keyName,
 			fmt.Sprintf("expires %s, but the import says %s", expiryText(stored.expires), expiryText(expires)))
 	}
+	return nil
 }
 
 func expiryText(seconds int64) string {

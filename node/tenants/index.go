@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unique"
 
 	"github.com/meshgw/meshgw/dataplane/credentials"
 	"github.com/meshgw/meshgw/dataplane/live"
@@ -33,9 +34,10 @@ type index struct {
 	restricted map[string]int // the number of tenants with regions, by plan; also guarded by lookupMu
 
 	accounts    map[string]*account
-	lastRevoked map[keyName]hash // lets a revocation be repeated
-	tenants     int              // the number of accounts with a tenant
-	plans       map[string]int   // the number of tenants by plan
+	rescoped    map[hash]routetable.KeyScopes // the former scopes of keys; see followScopes
+	lastRevoked map[keyName]hash              // lets a revocation be repeated
+	tenants     int                           // the number of accounts with a tenant
+	plans       map[string]int                // the number of tenants by plan
 	groups      placement.Counts
 	sorted      []string // the names of the tenants; nil until sortedNames is called
 
@@ -57,6 +59,7 @@ type keyRef struct {
 	id      uint64
 	expires int64 // seconds since 1970; zero means never
 	name    string
+	scopes  unique.Handle[routetable.KeyScopes] // many keys have the same scopes
 }
 
 type keyName struct{ tenant, key string }
@@ -80,6 +83,7 @@ func newIndex(values *owned.Map, now func() time.Time) *index {
 		keys:        map[hash]keyRef{},
 		revoked:     map[hash]revocation{},
 		accounts:    map[string]*account{},
+		rescoped:    map[hash]routetable.KeyScopes{},
 		lastRevoked: map[keyName]hash{},
 		plans:       map[string]int{},
 		groups:      placement.Counts{},
@@ -107,7 +111,12 @@ func (x *index) LabelOf(sum hash) credentials.KeyLabel {
 	if !ok {
 		return credentials.KeyLabel{}
 	}
-	return credentials.KeyLabel{Tenant: ref.owner.name, Name: ref.name, Expired: x.hasExpired(ref)}
+	return credentials.KeyLabel{
+		Tenant:  ref.owner.name,
+		Name:    ref.name,
+		Scopes:  ref.scopes.Value(),
+		Expired: x.hasExpired(ref),
+	}
 }
 
 func (x *index) hasExpired(ref keyRef) bool { return ref.expires != 0 && x.now().Unix() >= ref.expires }
@@ -159,7 +168,7 @@ func (x *index) keysOf(a *account) (keys []storedKey) {
 	}
 	for _, sum := range a.hashes {
 		if _, ok := x.key(sum); ok {
-			r, _ := x.read(hashEntry(kindKey, sum))
+			r, _ := x.read(x.keyEntry(sum))
 			keys = append(keys, storedKey{r, sum})
 		}
 	}
@@ -203,19 +212,20 @@ func (x *index) update(changed []string) {
 		}
 		sum, ok := hashInEntry(rest)
 		switch {
-		case ok && kind == kindKey:
-			x.loadKey(entry, sum)
+		case ok && (kind == kindKey || kind == kindScopedKey):
+			x.loadKey(sum)
 		case ok && kind == kindRevocation:
 			x.loadRevocation(entry, sum)
 		}
 	}
 }
 
-func (x *index) loadKey(entry string, sum hash) {
-	r, version := x.read(entry)
+func (x *index) loadKey(sum hash) {
+	r, version := x.read(x.keyEntry(sum))
 	x.lookupMu.Lock()
 	defer x.lookupMu.Unlock()
-	if old, ok := x.keys[sum]; ok {
+	old, existed := x.keys[sum]
+	if existed {
 		delete(x.keys, sum)
 		old.owner.hashes = slices.DeleteFunc(old.owner.hashes, func(other hash) bool { return other == sum })
 		x.dropIfEmpty(old.owner)
@@ -223,8 +233,9 @@ func (x *index) loadKey(entry string, sum hash) {
 	if version != 0 {
 		owner := x.account(r.tenant)
 		owner.hashes = append(owner.hashes, sum)
-		x.keys[sum] = keyRef{owner, r.id, r.expires, r.keyName}
+		x.keys[sum] = keyRef{owner, r.id, r.expires, r.keyName, unique.Make(r.keyScopes())}
 	}
+	x.followScopes(sum, old)
 }
 
 func (x *index) loadRevocation(entry string, sum hash) {

@@ -60,6 +60,11 @@ func newKey(tenant string, r api.TenantKeyRequest, now time.Time) (key storedKey
 	if key.expires, err = parseExpiry(r.Expires, now); err != nil {
 		return key, "", invalid("expires", err)
 	}
+	scopes, err := routetable.NewKeyScopes(r.Scopes)
+	if err != nil {
+		return key, "", invalid("scopes", err)
+	}
+	key.scopes = []byte(scopes)
 	if r.SHA256 == "" {
 		secret = keyPrefix + rand.Text()
 		key.sum = auth.HashKey([]byte(secret))
@@ -103,14 +108,14 @@ func (d *draft) createKey(key *storedKey, r api.TenantKeyRequest) error {
 	return nil
 }
 
-// dropExpiredKey frees the name and the place of a key. If its expiry was changed, the key is revoked, because an old
-// export would otherwise add it again with its former expiry.
+// dropExpiredKey frees the name and the place of a key. If the key has scopes or a changed expiry, it is revoked, because
+// an old file would otherwise add it again without scopes or with its former expiry.
 func (d *draft) dropExpiredKey(k storedKey) {
-	if k.hasNewExpiry {
+	if k.hasNewExpiry || len(k.scopes) > 0 {
 		d.revoke(k.sum, record{tenant: k.tenant, keyName: k.keyName, time: secondsOf(d.now)})
 		return
 	}
-	d.setHash(kindKey, k.sum, nil)
+	d.deleteKey(k.sum)
 }
 
 func (d *draft) repeatKey(key *storedKey, stored storedKey, r api.TenantKeyRequest) error {
@@ -118,11 +123,14 @@ func (d *draft) repeatKey(key *storedKey, stored storedKey, r api.TenantKeyReque
 		return api.NewProblem(http.StatusConflict,
 			"sha256: tenant %s already has this key, under the name %s", key.tenant, stored.keyName)
 	}
+	if key.keyScopes() != stored.keyScopes() {
+		return otherScopes(&stored.record)
+	}
 	if key.expires != stored.expires {
 		d.warn("the tenant already has this key, and its expiry was not changed: use 'meshgw tenant key expire'")
 	}
 	key.keyName = stored.keyName
-	d.relied = append(d.relied, hashEntry(kindKey, key.sum))
+	d.relied = append(d.relied, d.keyEntry(key.sum))
 	return nil
 }
 
@@ -155,7 +163,11 @@ func (d *draft) checkHashIsFree(field string, sum hash, moving string) error {
 func (d *draft) addKey(key storedKey, ids []uint64) {
 	key.id = ids[0]
 	d.setHash(kindRevocation, key.sum, nil)
-	d.setHash(kindKey, key.sum, &key.record)
+	d.deleteKey(key.sum) // the hash may be left from a removed tenant, with the other kind
+	d.writeKey(key.sum, &key.record)
+	if len(key.scopes) > 0 {
+		d.newScopes = append(d.newScopes, key.keyScopes())
+	}
 }
 
 // RevokeTenantKey revokes an API key. It succeeds for a key that is already revoked, so that a caller can repeat
@@ -247,7 +259,7 @@ func (d *draft) revokeKeys(tenant string, selected keySelector) (revokedName str
 }
 
 func (d *draft) revoke(sum hash, r record) {
-	d.setHash(kindKey, sum, nil)
+	d.deleteKey(sum)
 	d.setHash(kindRevocation, sum, &r)
 }
 
@@ -263,7 +275,7 @@ func (d *draft) dropEndedRevocations(added int) {
 		left--
 		if _, isDrafted := d.writes[hashEntry(kindRevocation, sum)]; !isDrafted && !d.isBarred(sum, d.tables) {
 			d.setHash(kindRevocation, sum, nil)
-			d.setHash(kindKey, sum, nil) // a node that did not know the revocation may have added the key again
+			d.deleteKey(sum) // a node that did not know the revocation may have added the key again
 		}
 	}
 }

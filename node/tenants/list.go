@@ -74,6 +74,7 @@ func (x *index) describe(a *account) api.Tenant {
 			Name:    k.keyName,
 			Created: timeOf(k.time),
 			Expires: timeOf(k.expires),
+			Scopes:  k.keyScopes().List(),
 			Expired: k.hasExpired(x.now()),
 		})
 	}

@@ -21,7 +21,7 @@ func (s *Store) Part() part.Part {
 			Backup:      saved.BackedUp,
 			Snapshot:    s.BackupSnapshot,
 		}},
-		Services: map[string]part.Service{ConfirmService: s.ServeConfirm},
+		Services: map[string]part.Service{ConfirmService: s.ServeConfirm, SignUpService: s.serveSignUp},
 		Calls:    s.Calls(),
 		Findings: s.Findings,
 	}

@@ -66,11 +66,11 @@ func (r *replica) open() {
 			all = append(all, confirm.Member{Name: name, Region: name[:2]})
 		}
 		return append(all, confirm.Member{Name: "self", Region: "eu"})
-	}, Call: func(_ context.Context, node, _ string, request []byte) ([]byte, error) {
+	}, Call: func(_ context.Context, node, service string, request []byte) ([]byte, error) {
 		if r.peers[node] == nil {
 			return nil, errors.New("unreachable")
 		}
-		return r.peers[node].ServeConfirm(request)
+		return r.peers[node].Part().Services[service](request)
 	}})
 	var err error
 	r.dir, err = datadir.Open(r.path, zerolog.Nop())

@@ -8,7 +8,8 @@ import (
 	"github.com/meshgw/meshgw/internal/admincalls"
 )
 
-// CreateTenant creates a tenant and its first key in one write. It fails if this node knows a tenant with the name.
+// CreateTenant creates a tenant and its first key in one write. It fails if this node knows a tenant with the name,
+// or learns of one while it waits for other nodes.
 func (s *Store) CreateTenant(
 	ctx context.Context, name string, r api.TenantSignUp, o api.TenantOptions,
 ) (api.TenantChange, error) {
@@ -23,10 +24,16 @@ func (s *Store) CreateTenant(
 		tenant:        name,
 		TenantOptions: o,
 		isExclusive:   secret == "",
-		fill:          func(d *draft) error { return d.createWithKey(r, key) },
+		isSignUp:      true,
+		fill:          func(d *draft) error { return d.createWithKey(r, &key) },
 	})
 	if err != nil {
 		return result, err
+	}
+	if o.Wait != "" {
+		if err := s.withdrawIfContested(ctx, key, o); err != nil {
+			return api.TenantChange{}, err
+		}
 	}
 	result.Created = true
 	result.Key = secret
@@ -41,7 +48,8 @@ func (s *Store) CreateTenant(
 	return result, nil
 }
 
-func (d *draft) createWithKey(r api.TenantSignUp, key storedKey) error {
+// createWithKey adds a tenant and its key, and sets the ID of key.
+func (d *draft) createWithKey(r api.TenantSignUp, key *storedKey) error {
 	if d.find(key.tenant) != nil {
 		return api.NewProblem(http.StatusConflict, "nothing was changed, because tenant %s already exists", key.tenant)
 	}
@@ -66,7 +74,8 @@ func (d *draft) createWithKey(r api.TenantSignUp, key storedKey) error {
 	}
 	d.warnOfUnlistedPlans(r.Plan)
 	d.dropEndedRevocations(1)
-	d.addKey(key, ids)
+	key.id = ids[0]
+	d.addKey(*key, ids)
 	return nil
 }
 

@@ -24,7 +24,8 @@ const (
 
 	maxEntries = 9*maxTenants + maxKeys
 	maxEntry   = routetable.MaxName + 32 // bytes of an entry's key
-	maxContent = 1024                    // bytes; about half of it is left for later releases
+	maxContent = 4096                    // bytes; a key with the most scopes takes about half of it
+	maxBytes   = 512 * maxEntries        // few entries are large
 )
 
 const (
@@ -76,7 +77,7 @@ func New(cfg Config) *Store {
 		Entries:   maxEntries,
 		Key:       maxEntry,
 		Content:   maxContent,
-		Bytes:     maxEntries * maxContent / 2,
+		Bytes:     maxBytes,
 		MinGroups: minGroups,
 	}
 	values := owned.NewMap(bounds, func(string, []byte) error { return nil }) // the index copes with any entry

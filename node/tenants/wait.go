@@ -24,16 +24,20 @@ func (s *Store) ServeConfirm(entries []byte) ([]byte, error) {
 	return []byte("{}"), err
 }
 
-// await waits until the nodes that o.Wait names have saved some entries.
-func (s *Store) await(ctx context.Context, entries []string, o api.TenantOptions) *api.TenantWait {
+// await waits until the nodes that c.Wait names have saved some entries.
+func (s *Store) await(ctx context.Context, entries []string, c change) *api.TenantWait {
 	slices.Sort(entries)
 	var request []byte
 	for _, entry := range slices.Compact(entries) {
 		request = s.Values().AppendEntry(request, entry)
 	}
-	return new(api.TenantWait(s.mesh.Await(
+	mesh := s.mesh
+	if c.isSignUp {
+		mesh = s.meshForSignUp(c.tenant)
+	}
+	return new(api.TenantWait(mesh.Await(
 		ctx,
-		api.WaitOptions{Wait: o.Wait, Timeout: o.Timeout},
+		api.WaitOptions{Wait: c.Wait, Timeout: c.Timeout},
 		confirm.Request{Service: ConfirmService, Body: request, Flush: s.File.Flush},
 	)))
 }

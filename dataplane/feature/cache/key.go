@@ -180,6 +180,9 @@ func (r *route) appendValue(b []byte, x *exchange.Exchange, s separator) []byte 
 		if x.Tenant != nil {
 			b = x.Tenant.AppendIdentity(b)
 			b = append(append(b, '@'), x.Tenant.Plan...) // the service may answer by the plan
+			if x.APIKey.Scopes != "" {                   // or by the key's scopes
+				b = append(append(b, '@'), x.APIKey.Scopes...)
+			}
 		}
 	case "claim":
 		if with := appendTexts(b, x.Claim(s.name)); len(with) > len(b) {

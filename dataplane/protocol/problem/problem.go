@@ -41,6 +41,7 @@ const (
 	PlanNotAllowed           // The route's `plans` do not list the plan of the request's tenant. `meshgw tenant show` gives the plan of a stored tenant.
 	TenantSuspended          // The credentials belong to a suspended tenant. `meshgw tenant resume` ends the suspension.
 	NoUpstreamForTenant      // The route's `cell_upstreams` do not list the tenant's cell, or the route has no upstream for its plan. `meshgw routes explain --tenant` shows the reason.
+	ScopeNotAllowed          // The API key has scopes, and the route lists none of them. The field `detail` of the response names the route's scopes, and `meshgw tenant show` those of the key.
 )
 
 // String returns the code as users see it; empty for NoError.
@@ -75,6 +76,7 @@ var names = [...]string{
 	PlanNotAllowed:      "plan_not_allowed",
 	TenantSuspended:     "tenant_suspended",
 	NoUpstreamForTenant: "no_upstream_for_tenant",
+	ScopeNotAllowed:     "scope_not_allowed",
 }
 
 // Status returns the default HTTP status for c. An error may have a more specific one, as 405 and
@@ -91,7 +93,7 @@ func (c Code) Status() int {
 		return 400
 	case TooLarge:
 		return 413
-	case Denied, PlanNotAllowed, TenantSuspended:
+	case Denied, PlanNotAllowed, ScopeNotAllowed, TenantSuspended:
 		return 403
 	case Unauthenticated:
 		return 401
@@ -113,7 +115,7 @@ func (c Code) GRPCStatus() grpc.Status {
 	switch c {
 	case NoRoute, FileNotFound:
 		return grpc.Unimplemented
-	case Denied, PlanNotAllowed, TenantSuspended:
+	case Denied, PlanNotAllowed, ScopeNotAllowed, TenantSuspended:
 		return grpc.PermissionDenied
 	case Unauthenticated:
 		return grpc.Unauthenticated

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -48,7 +49,9 @@ func (an *Authentication) authenticate(x *exchange.Exchange, access *Access) boo
 	if x.Authenticated && len(x.Route.Auth.Methods) > 1 && !x.Route.Auth.NeedsAll {
 		access.removeUnverified(x, admitting)
 	}
-	if accepted && (x.APIKey.Expired || x.Tenant == nil || !x.Tenant.IsStored()) {
+	hasRefusedScopes := x.APIKey.Scopes != "" && x.Key.Tenant == nil
+	isKeyRefused := x.APIKey.Expired || hasRefusedScopes
+	if accepted && (isKeyRefused || x.Tenant == nil || !x.Tenant.IsStored()) {
 		x.APIKey = credentials.KeyLabel{} // another method has identified the client
 	}
 	return accepted
@@ -237,6 +240,9 @@ func checkAPIKey(x *exchange.Exchange, method *routetable.APIKey) *authError {
 	if t == nil {
 		return invalidCredentials(x, "The API key is not valid.")
 	}
+	if !method.Admits(label.Scopes) { // before UseTenant, or a later method would admit the request as this tenant
+		return scopeRefusal(method)
+	}
 	x.UseTenant(t)
 	if t.IsStored() {
 		if refusal, isRefused := tenantRefusal(x); isRefused { // now, because a later method may replace the tenant
@@ -245,6 +251,15 @@ func checkAPIKey(x *exchange.Exchange, method *routetable.APIKey) *authError {
 	}
 	x.Key = grant.Key{Tenant: t.CompiledTenant, Sum: sum}
 	return nil
+}
+
+// scopeRefusal is the error for a key that has none of the method's scopes.
+func scopeRefusal(method *routetable.APIKey) *authError {
+	detail := "The API key has scopes, and the route is open only to keys without scopes."
+	if len(method.Scopes) > 0 {
+		detail = "The API key needs one of these scopes: " + strings.Join(method.Scopes, ", ") + "."
+	}
+	return &authError{problem.Error{Code: problem.ScopeNotAllowed, Detail: detail}, feature.NotAllowed}
 }
 
 // authorization returns the value of Authorization; nil unless the request has exactly one.

@@ -141,7 +141,12 @@ func (p *platform) expect(status int, text, target string, headers ...string) pr
 	return got
 }
 
-func (*platform) LabelOf([32]byte) credentials.KeyLabel { return credentials.KeyLabel{} }
+func (p *platform) LabelOf(sum [32]byte) credentials.KeyLabel {
+	if t := p.ByAPIKey(sum); t != nil {
+		return credentials.KeyLabel{Tenant: t.Name}
+	}
+	return credentials.KeyLabel{}
+}
 
 // sharedSecret gives every route the secret of package oidctest.
 type sharedSecret struct{}

@@ -40,7 +40,7 @@ func (f *File) Batches() []*Batch {
 		}
 	}
 	for _, t := range f.Tenants {
-		batch := all.withRoomFor(len(t.Keys) + len(byTenant[t.Name]))
+		batch := all.withRoomFor(t.BatchWeight() + len(byTenant[t.Name]))
 		batch.addTenant(t)
 		for _, r := range byTenant[t.Name] {
 			batch.addRevocation(r)
@@ -70,7 +70,7 @@ func (b *Batch) addTenant(t Tenant) {
 		b.places[fmt.Sprintf("%s.keys[%d]", path, i)] = at
 	}
 	b.Tenants = append(b.Tenants, t.TenantRecord)
-	b.keys += len(t.Keys)
+	b.keys += t.BatchWeight()
 }
 
 func (b *Batch) addRevocation(r Revocation) {

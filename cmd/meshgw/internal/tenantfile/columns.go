@@ -22,6 +22,7 @@ const (
 	fieldKeyName    = "key_name"
 	fieldCreated    = "created"
 	fieldExpires    = "expires"
+	fieldScopes     = "scopes"
 	fieldRevoked    = "revoked"
 )
 
@@ -45,6 +46,7 @@ var synonyms = map[string][]string{
 		"expires_at", "expires_on", "expiry", "expiry_date", "expiration", "expiration_date", "valid_until",
 		"expire_at", "expire_date", "expire_time", "expiry_time", "expiration_time", "valid_to", "key_expires_at",
 	},
+	fieldScopes:  {"key_scopes", "api_key_scopes"},
 	fieldRevoked: {"is_revoked", "revoked_at", "revoked_on"},
 }
 

@@ -29,6 +29,7 @@ type csvReader struct {
 	ignoredStates   []stateColumn
 	ignoredExpiries []int // the positions of columns
 	ignoredOthers   []int // the positions of the unused columns that are not in ignoredStates
+	ignoredRights   []rightsColumn
 
 	positions map[string]int             // in File.Tenants, by name
 	settings  map[tenantField]firstValue // what earlier rows have said about their tenants
@@ -43,7 +44,8 @@ type firstValue struct{ value, where string }
 
 type tenantKey struct {
 	tenant string
-	key    api.TenantKeyRecord
+	key    api.TenantKeyRecord // without its scopes, whose pointers would differ
+	scopes routetable.KeyScopes
 }
 
 func (f *File) readCSV(text string, chosen map[string]string) error {
@@ -69,6 +71,7 @@ func (f *File) readCSV(text string, chosen map[string]string) error {
 		keys:      map[tenantKey]bool{},
 	}
 	r.findStateColumns(chosen)
+	r.findIgnoredRights(chosen)
 	for _, row := range t.rows {
 		r.addRow(row)
 		if err := f.checkProgress(len(f.Tenants), len(r.keys)+len(f.Revoked)); err != nil {
@@ -80,6 +83,7 @@ func (f *File) readCSV(text string, chosen map[string]string) error {
 			"choose the tenant's column with --column %s=HEADER", t.header.line, r.header[columns[fieldTenant]], fieldTenant)
 	}
 	r.warnOfColumns(t.rows)
+	r.warnOfEmptyScopes()
 	return nil
 }
 
@@ -116,6 +120,8 @@ func (r *csvReader) cell(in row, field string) string {
 		return ""
 	case field == fieldTenant, field == fieldPlan, field == fieldCell, field == fieldRegions:
 		return in.valueAt(i, missingNames)
+	case field == fieldScopes:
+		return in.valueAt(i, missingScopes)
 	}
 	return in.valueAt(i, missingValues)
 }
@@ -163,7 +169,7 @@ func (r *csvReader) addRow(in row) {
 	if !created.IsZero() && (t.Created.IsZero() || created.Before(t.Created)) {
 		t.Created = created // a tenant is as old as its first key
 	}
-	if hasEnded := r.addKey(t, at, in, created); !hasEnded {
+	if hasEnded := r.addKey(t, at, in, created); !hasEnded && !r.rejectIgnoredRights(at, in) {
 		r.checkIgnoredCells(at, in, t.Suspended)
 	}
 }
@@ -242,9 +248,11 @@ func (r *csvReader) addKey(t *Tenant, at place, in row, created time.Time) (hasE
 	key.Expires, err = r.times.readExpiry(r.cell(in, fieldExpires))
 	r.checkCell(at, fieldExpires, err)
 	isRevoked, revoked := r.readState(at, in, fieldRevoked)
+	scopes := r.readScopes(at, in)
 
 	if !r.hasKey(in) {
-		if key.Name != "" || !key.Expires.IsZero() || isRevoked {
+		isDescribed := key.Name != "" || !key.Expires.IsZero() || scopes != ""
+		if isDescribed || isRevoked {
 			r.reject(at, "the row describes a key, but has neither the key nor its SHA-256")
 		}
 		return isRevoked
@@ -254,8 +262,9 @@ func (r *csvReader) addKey(t *Tenant, at place, in row, created time.Time) (hasE
 	case isRevoked:
 		record := api.RevokedKey{SHA256: key.SHA256, Tenant: t.Name, Name: key.Name, Revoked: revoked}
 		r.Revoked = append(r.Revoked, Revocation{record, at})
-	case !r.keys[tenantKey{t.Name, key}]:
-		r.keys[tenantKey{t.Name, key}] = true
+	case !r.keys[tenantKey{t.Name, key, scopes}]:
+		r.keys[tenantKey{t.Name, key, scopes}] = true
+		key.Scopes = scopes.List()
 		t.Keys = append(t.Keys, key)
 		t.keyPlaces = append(t.keyPlaces, at)
 	}

@@ -25,7 +25,7 @@ func TestAWordThatDisablesARowCountsUnderAnyHeader(t *testing.T) {
 func TestAnIgnoredCellIsRejectedOnlyIfItsRowWouldGetAccess(t *testing.T) {
 	for text, want := range map[string]string{
 		"tenant,key,company\na,key-of-a-test,Closed Loop Ltd\n":            "",
-		"tenant,key,mfa_enabled,access\na,key-of-a-test,false,read\n":      "",
+		"tenant,key,mfa_enabled,access\na,key-of-a-test,false,full\n":      "",
 		"tenant,key,suspended,billing\na,key-of-a-test,true,cancelled\n":   "",
 		"tenant,key,revoked,billing\na,key-of-a-test,true,cancelled\n":     "",
 		"tenant,key,suspended,billing\na,key-of-a-test,false,cancelled\n":  "billing: this may take access away",

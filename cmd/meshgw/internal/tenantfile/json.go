@@ -43,6 +43,8 @@ type (
 		SHA256  string `json:"sha256"`
 		Created string `json:"created"`
 		Expires string `json:"expires"`
+
+		Scopes *[]string `json:"scopes"`
 	}
 	jsonRevocation struct {
 		SHA256  string `json:"sha256"`
@@ -150,6 +152,9 @@ func (f *File) readJSONKey(at place, raw json.RawMessage, times *timeReader) (ke
 	f.check(at, "created", err)
 	key.Expires, err = times.readExpiry(in.Expires)
 	f.check(at, "expires", err)
+	scopes, err := routetable.NewKeyScopes(in.Scopes)
+	f.check(at, "scopes", err)
+	key.Scopes = scopes.List()
 	return key
 }
 
