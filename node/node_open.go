@@ -264,6 +264,7 @@ func (n *Node) createParts() (err error) {
 	})
 	accounts := n.limitState.Books()
 	accounts.Headings().PushWith(n.states.Pusher(books.HeadingsState))
+	accounts.MarkOwnQuotasIf(func() bool { return len(n.members.OlderNodes()) == 0 })
 	n.statements = usage.New(usage.Config{
 		Limiter: n.limiter,
 		Books:   accounts,

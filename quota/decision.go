@@ -97,6 +97,10 @@ type Decision struct {
 	engineRetry time.Duration // RetryAfter before EndWithPeriod has bounded it
 }
 
+// UsedUp returns the decision on a key that can use nothing of a monthly quota. The Engine can't make that decision,
+// because it needs a Burst of at least 1.
+func UsedUp(l *Limit) Decision { return Decision{Verdict: Deny, Limit: l, RetryAfter: never} }
+
 // Resolved is the outcome for a request that waited: Allow or Deny.
 type Resolved struct {
 	Ticket   Ticket

@@ -37,6 +37,10 @@ type Limit struct {
 	// Secret.KeyAt, and passes each decision to Decision.EndWithPeriod.
 	Monthly bool
 
+	// UsedElsewhere is the part of a monthly quota that other keys have used, and that Burst therefore lacks. It changes
+	// only the quota that clients are shown.
+	UsedElsewhere float64
+
 	// Reserves says that each allowed ChargeReservation is settled with one ChargeCallAlways, even if that costs nothing.
 	// A reservation that is rejected then gets a short RetryAfter if the refunds of running requests may admit it.
 	Reserves bool

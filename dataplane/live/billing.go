@@ -33,7 +33,7 @@ func TenantCycle(t *routetable.CompiledTenant) billing.Cycle {
 func TermsOf(rate *routetable.CompiledLimit, t *routetable.CompiledTenant, p billing.Period) billing.Terms {
 	terms := billing.Terms{From: p.Start.Unix(), Until: p.End.Unix(), Shadow: rate.Shadow}
 	terms.Limit, _, _ = strings.Cut(rate.Name, "@")
-	terms.Quota, terms.Overage = amountsOf(rate, t)
+	terms.Quota, terms.Overage, terms.OwnQuota = amountsOf(rate, t)
 	if rate.Spec != nil {
 		terms.Cost = rate.Spec.Cost
 	}
@@ -45,12 +45,13 @@ func TermsOf(rate *routetable.CompiledLimit, t *routetable.CompiledTenant, p bil
 	return terms
 }
 
-// amountsOf returns the quota and the overage of a monthly rate for a tenant, which may be nil.
-func amountsOf(rate *routetable.CompiledLimit, t *routetable.CompiledTenant) (size, overage int64) {
+// amountsOf returns the quota and the overage of a monthly rate for a tenant, which may be nil. isOwn says that the
+// quota is the tenant's own.
+func amountsOf(rate *routetable.CompiledLimit, t *routetable.CompiledTenant) (size, overage int64, isOwn bool) {
 	size = rate.Burst - rate.Overage
 	overage = rate.Overage
 	if t == nil || len(t.OwnQuotas) == 0 || !rate.CountsByTenantAlone() || rate.PerNode {
-		return size, overage
+		return size, overage, false
 	}
 	name, _, _ := strings.Cut(rate.Name, "@")
 	for _, own := range t.OwnQuotas {
@@ -58,11 +59,12 @@ func amountsOf(rate *routetable.CompiledLimit, t *routetable.CompiledTenant) (si
 			continue
 		}
 		size = cmp.Or(own.Quota, size)
+		isOwn = own.Quota != 0
 		if own.HasOverage {
 			overage = own.Overage
 		}
 	}
-	return size, overage
+	return size, overage, isOwn
 }
 
 // BurstFor returns how much of l's rate a tenant, which may be nil, can use at once without an extra amount.
@@ -70,7 +72,7 @@ func (l *Limit) BurstFor(t *routetable.CompiledTenant) int64 {
 	if l.Per != routetable.Month {
 		return l.rule.Burst
 	}
-	size, overage := amountsOf(l.rule, t)
+	size, overage, _ := amountsOf(l.rule, t)
 	return size + overage
 }
 

@@ -139,8 +139,10 @@ func (l *Limiter) addQuota(
 	}
 	if own.Per == routetable.Month {
 		terms := live.TermsOf(own, tenant, live.CycleOf(tenant, own.Key).PeriodAt(l.state.now()))
-		q = DescribeMonth(&terms, used, l.state.books.ExtraUnder(key, &terms))
+		running := l.state.books.RunningUnder(key, &terms)
+		q = DescribeMonth(&terms, used+running.UsedElsewhere, running.Extra)
 		if billing.IsCounted(RateOf(own)) {
+			q.Overage = running.Overage // today's quota may not be the quota under which the requests were served
 			usage.monthlyKeys[limit.Name] = billedKey{key, terms}
 		}
 	}

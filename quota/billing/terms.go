@@ -19,6 +19,9 @@ type Terms struct {
 	Quota    int64
 	Overage  int64 // how much is served beyond Quota
 	Shadow   bool
+
+	// OwnQuota marks Quota as the tenant's own, which the counts of all its plans share.
+	OwnQuota bool
 }
 
 // Period returns the period of the terms.

@@ -2,7 +2,7 @@
 //
 // The node that admits a request records what its count means, in a Heading (heading.go). A Sheet (sheet.go) has the
 // headings, sums and extra amounts of one month, and rows.go derives the rows of a bill from nothing else.
-// encoding.go stores a sheet. DESIGN.md gives the reasons.
+// ownquota.go lets rows share a tenant's own quota, and encoding.go stores a sheet. DESIGN.md gives the reasons.
 package statement
 
 import (
@@ -85,6 +85,7 @@ func (h *Heading) fields() protofields.Message {
 		12: &h.Reconstructed,
 		13: &h.Note,
 		14: &h.Reset,
+		15: &h.OwnQuota,
 	}
 }
 

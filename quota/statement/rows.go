@@ -12,7 +12,8 @@ import (
 )
 
 // A Row is one count of the ledger with its meaning. Plan and Cost list the values of all its headings, separated by
-// commas. Quota and Overage are the highest values, so a lower quota never turns served requests into overage.
+// commas. Quota and Overage are the highest values, so a lower quota never turns served requests into overage. Rows that
+// share an own quota each have their part of it in Quota.
 type Row struct {
 	billing.Terms
 	ledger.Slot
@@ -21,6 +22,16 @@ type Row struct {
 	Extra         int64     // the row's part of the statement's extra amount
 	Since         time.Time // the first use, or the reset; for a reconstructed row, only good for sorting
 	Reconstructed bool
+
+	sources quotaSources
+}
+
+// BilledOverage returns what the row has used beyond its quota and its extra amount, if it has an overage cap.
+func (r *Row) BilledOverage() int64 {
+	if r.Overage == 0 {
+		return 0
+	}
+	return max(0, r.beyondQuota()-r.Extra)
 }
 
 func (r *Row) beyondQuota() int64 { return max(0, r.Used-r.Quota) }
@@ -73,7 +84,7 @@ func (s *Sheet) Bill() Bill {
 		bill.Rows = s.appendRows(bill.Rows, headings, resets[key])
 	}
 	slices.SortFunc(bill.Rows, compareRows)
-	s.shareExtras(bill.Rows)
+	s.shareAmounts(bill.Rows)
 	return bill
 }
 
@@ -100,12 +111,16 @@ func summarize(headings []datedHeading) Row {
 	row.Key = first.Key
 	row.Quota = max(row.Quota, oldest.Quota)
 	row.Overage = max(row.Overage, oldest.Overage)
+	row.sources.add(&oldest)
+	row.sources.add(&first)
 	for _, h := range headings[1:] {
 		row.Plan = addToList(row.Plan, h.Plan)
 		row.Cost = addToList(row.Cost, h.Cost)
 		row.Quota = max(row.Quota, h.Quota)
 		row.Overage = max(row.Overage, h.Overage)
 		row.Shadow = row.Shadow && h.Shadow
+		row.OwnQuota = row.OwnQuota || h.OwnQuota
+		row.sources.add(&h)
 	}
 	return row
 }
@@ -134,7 +149,9 @@ func (s *Sheet) appendRows(rows []Row, headings []datedHeading, resets []int64) 
 		}
 		row := summarize(known)
 		if own := headingsAfter(reset, known); len(own) > 0 {
-			row.Terms = summarize(own).Terms
+			after := summarize(own)
+			row.Terms = after.Terms
+			row.sources = after.sources
 		}
 		row.Reset = reset
 		row.Used = s.Sums[row.Slot]
@@ -178,14 +195,15 @@ func compareRows(a, b Row) int {
 	return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Reset, b.Reset))
 }
 
-// shareExtras divides the extra amount of each statement among its rows, which are sorted.
-func (s *Sheet) shareExtras(rows []Row) {
-	for len(rows) > 0 && len(s.Extras) > 0 {
+// shareAmounts divides the own quota and the extra amount of each statement among its rows, which are sorted.
+func (s *Sheet) shareAmounts(rows []Row) {
+	for len(rows) > 0 {
 		end := 1
 		for end < len(rows) && compareStatements(&rows[0], &rows[end]) == 0 {
 			end++
 		}
-		for i := range rows[:end] {
+		shareOwnQuota(rows[:end])
+		for i := 0; i < end && len(s.Extras) > 0; i++ {
 			rows[i].Extra = s.extraOf(rows[:end], i)
 		}
 		rows = rows[end:]

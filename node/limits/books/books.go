@@ -1,7 +1,8 @@
 // Package books connects the ledger of monthly quotas to requests, the other nodes, the disk and the clock.
 //
 // Read books.go first. tally.go collects the counts of requests, and loop.go seals them once a second. exchange.go
-// replicates the ledger, and disk.go saves it. report.go reads it, and extra.go has the extra amounts of keys.
+// replicates the ledger, and disk.go saves it. report.go reads it. extra.go has the extra amounts of keys, and
+// ownquotas.go has the own quotas of tenants.
 //
 // headings.go records what the counts mean, and nameless.go names the counts that have no heading. sheets.go collects
 // both for package statement. closing.go moves a month to the archive, and thresholds.go logs quotas that run out.
@@ -32,6 +33,7 @@ type Books struct {
 	log      zerolog.Logger
 	tally    tally
 	extras   extras
+	own      ownQuotas
 	disk     disk
 	headings *Headings
 	archive  *archive.Archive
@@ -70,6 +72,7 @@ func New(wallTime func() time.Time) *Books {
 	b.headings = newHeadings(b)
 	b.initDisk()
 	b.extras.init()
+	b.own.init()
 	b.expire(wallTime(), 0)
 	return b
 }
@@ -106,16 +109,20 @@ func (b *Books) change(edit func(ledger.Now)) {
 }
 
 func (b *Books) changeLocked(edit func(ledger.Now)) (hasNewHeadings bool) {
+	isUpgraded := b.own.isUpgraded()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.isStopped {
 		return false
 	}
 	now := b.now()
+	b.followUpgrade(isUpgraded)
 	edit(now)
 	b.followExtras(now)
+	b.followShares(*b.own.amounts.Load())
 	b.followSums(now)
 	b.followExtras(now)
+	b.followShares(*b.own.amounts.Load())
 	hasNewHeadings = b.hasNewHeadings
 	b.hasNewHeadings = false
 	return hasNewHeadings
@@ -163,7 +170,9 @@ func (b *Books) NoteReset(k quota.Key, id int64) {
 		b.resetsMu.Lock()
 		defer b.resetsMu.Unlock()
 		b.resets[k] = id
-		b.reviewExtras(MonthOf(k, now.Wall), uint64(k))
+		month := MonthOf(k, now.Wall)
+		b.reviewExtras(month, uint64(k))
+		b.reviewShares(b.accountOf(month, k), 0)
 	})
 }
 

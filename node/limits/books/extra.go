@@ -5,18 +5,15 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/quota/ledger"
 	"github.com/meshgw/meshgw/quota/statement"
 )
 
-// extras has the amounts by which keys differ from their limits, in the form that requests read. The maps are immutable.
+// extras has the amounts by which keys differ from their limits, in the form that requests read. The map is immutable.
 type extras struct {
-	left      atomic.Pointer[map[quota.Key]int64] // what each key may use beyond its quota
-	ownBursts atomic.Pointer[map[quota.Key]int64] // see SetOwnBursts
+	left atomic.Pointer[map[quota.Key]int64] // what each key may use beyond its quota
 
 	// outdated has the keys and accounts whose part of left may have changed. Books.mu guards it.
 	outdated map[uint64]billing.Month
@@ -27,29 +24,19 @@ type extras struct {
 
 type resizing struct {
 	limit *quota.Limit
-	burst float64
+	size
 }
+
+// size has the fields of quota.Limit that can differ for a key.
+type size struct{ burst, usedElsewhere float64 }
 
 func (e *extras) init() {
 	e.left.Store(&map[quota.Key]int64{})
-	e.ownBursts.Store(&map[quota.Key]int64{})
 	e.outdated = map[uint64]billing.Month{}
 }
 
 // Extra returns what a key may use beyond its quota.
 func (b *Books) Extra(k quota.Key) int64 { return (*b.extras.left.Load())[k] }
-
-// ExtraUnder is Extra for a key that need not have a heading yet.
-func (b *Books) ExtraUnder(k quota.Key, terms *billing.Terms) int64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	account := statement.Account(terms)
-	if _, hasAmount := b.ledger.Extra(account); !hasAmount {
-		return b.Extra(k)
-	}
-	sheet := b.partOfSheet(terms.Period().Month, xxhash.Sum64String(terms.Tenant))
-	return sheet.ExtraLeft(sheet.Bill().Rows, account, b.SlotOf(k))
-}
 
 // SetExtra sets what the statement of a key may use beyond its quota, at all nodes. Its errors are
 // ledger.ErrTooManyExtras and saved.ErrUnsaved.
@@ -63,28 +50,32 @@ func (b *Books) SetExtra(k quota.Key, terms billing.Terms, amount int64) error {
 	})
 }
 
-// SetOwnBursts replaces the amounts, including the overage, of the keys whose tenants have quotas of their own. It keeps
-// the map.
-func (b *Books) SetOwnBursts(byKey map[quota.Key]int64) { b.extras.ownBursts.Store(&byKey) }
+// BurstOf returns how much a key may use of a monthly limit with a burst, given its own quota, its extra amount and what
+// other keys have used of them. The result is at least 1, so see HasNothingLeft.
+func (b *Books) BurstOf(k quota.Key, burst float64) float64 { return b.sizeOf(k, burst).burst }
 
-// BurstOf returns how much a key may use of a monthly limit with a burst, given its own quota and its extra amount.
-func (b *Books) BurstOf(k quota.Key, burst float64) float64 {
-	if own, ok := (*b.extras.ownBursts.Load())[k]; ok {
-		burst = float64(own)
+func (b *Books) sizeOf(k quota.Key, burst float64) size {
+	own, isOwn := (*b.own.amounts.Load())[k]
+	if !isOwn {
+		return size{burst: burst + float64(b.Extra(k))}
 	}
-	return burst + float64(b.Extra(k))
+	share := b.shareInForce(k)
+	whole := own.Burst + share.Extra
+	left := max(1, whole-share.UsedElsewhere)
+	return size{burst: float64(left), usedElsewhere: float64(whole - left)}
 }
 
 // LimitOf implements quota.Ledger.
 func (b *Books) LimitOf(k quota.Key, l *quota.Limit) *quota.Limit {
-	burst := b.BurstOf(k, l.Burst)
-	if burst == l.Burst {
+	s := b.sizeOf(k, l.Burst)
+	if s == (size{l.Burst, l.UsedElsewhere}) {
 		return l
 	}
-	return b.extras.resize(resizing{limit: l, burst: burst})
+	return b.resize(resizing{l, s})
 }
 
-func (e *extras) resize(r resizing) *quota.Limit {
+func (b *Books) resize(r resizing) *quota.Limit {
+	e := &b.extras
 	e.mu.RLock()
 	resized := e.copies[r]
 	e.mu.RUnlock()
@@ -94,12 +85,13 @@ func (e *extras) resize(r resizing) *quota.Limit {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	// Edits of limits and of amounts leave copies that no key uses.
-	if e.copies == nil || len(e.copies) > 2*(len(*e.left.Load())+len(*e.ownBursts.Load())) {
+	if e.copies == nil || len(e.copies) > 2*(len(*e.left.Load())+len(*b.own.amounts.Load())) {
 		e.copies = map[resizing]*quota.Limit{}
 	}
 	if e.copies[r] == nil {
 		resized = new(*r.limit)
 		resized.Burst = r.burst
+		resized.UsedElsewhere = r.usedElsewhere
 		e.copies[r] = resized
 	}
 	return e.copies[r]
@@ -134,6 +126,7 @@ func (b *Books) followExtras(now ledger.Now) {
 			continue
 		}
 		b.extras.outdated[id] = e.Month
+		b.reviewShares(id, 0)
 		if !b.isNamed(e.Month, id) {
 			b.noteNameless(e.Month, ledger.Slot{Key: id}, now)
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -71,6 +72,12 @@ func (h *Headings) PushWith(push func()) { h.push = push }
 func entryOf(key uint64, encoded []byte) string {
 	entry := binary.BigEndian.AppendUint64(make([]byte, 0, entrySize/2), key)
 	return hex.EncodeToString(binary.BigEndian.AppendUint64(entry, xxhash.Sum64(encoded)))
+}
+
+// keyOfEntry returns the ledger key with which a result of entryOf begins.
+func keyOfEntry(entry string) uint64 {
+	key, _ := strconv.ParseUint(entry[:entrySize/2], 16, 64) // check has accepted the entry
+	return key
 }
 
 func (h *Headings) check(entry string, value []byte) error {
@@ -164,12 +171,14 @@ type namedKey struct {
 }
 
 // writeHeading adds a heading unless it exists, its month is closed, or there is no room. It sets the Reset of a
-// heading whose terms are in force. The caller holds mu.
+// heading whose terms are in force. Only such a heading can be marked as an own quota, because the requests of a
+// reconstructed heading may have been admitted with a whole quota for each plan. The caller holds mu.
 func (b *Books) writeHeading(now time.Time, heading *statement.Heading) {
 	isInForce := heading.Note == "" && !heading.Reconstructed
 	if isInForce {
 		heading.Reset = b.resets[quota.Key(heading.Key)]
 	}
+	heading.OwnQuota = heading.OwnQuota && isInForce && b.own.isMarked
 	h := b.headings
 	value := heading.Encode()
 	entry := entryOf(heading.Key, value)
@@ -219,6 +228,7 @@ func (b *Books) indexHeading(entry string, h *statement.Heading) {
 	if h.Note == "" {
 		x.tenantOf[account] = tenant
 		b.reviewExtras(month, h.Key)
+		b.reviewShares(account, 0)
 	}
 }
 

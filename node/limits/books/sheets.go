@@ -145,6 +145,7 @@ func (b *Books) followSums(now ledger.Now) {
 			continue
 		}
 		b.reviewExtras(month, slot.Key)
+		b.reviewSharesAfterUse(month, slot)
 		b.logThresholds(month, slot, before)
 	}
 }

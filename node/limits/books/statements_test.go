@@ -73,7 +73,7 @@ func TestUnusedExtraCallsFollowATenantToItsNextRows(t *testing.T) {
 	now = now.Add(time.Hour)
 	upgraded := terms
 	upgraded.Plan = "max"
-	if got := b.ExtraUnder(acme^1, &upgraded); got != 490 {
+	if got := b.RunningUnder(acme^1, &upgraded).Extra; got != 490 {
 		t.Errorf("before its first request, the new plan has %d extra calls, want 490", got)
 	}
 	serve(b, acme^1, upgraded, 130)

@@ -3,6 +3,7 @@ package books
 import (
 	"hash/maphash"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -90,6 +91,14 @@ func (t *tally) noteAgain(k quota.Key) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.noted, k)
+}
+
+// hasNewTerms reports whether the next seal writes a heading for a key.
+func (t *tally) hasNewTerms(k quota.Key) bool {
+	s := &t[k%tallyShards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.newTerms, func(h datedHeading) bool { return h.Key == uint64(k) })
 }
 
 // takeTerms returns the headings for the terms that are new since the last call.

@@ -1,11 +1,13 @@
 package books
 
 import (
+	"slices"
 	"time"
 
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/quota/ledger"
+	"github.com/meshgw/meshgw/quota/statement"
 )
 
 // thresholds are the percentages of a quota at which a node writes a log line.
@@ -31,9 +33,28 @@ func (p progress) hasReached(percent, extra int64) bool {
 	return p.used >= size-size/100*(100-percent)-size%100*(100-percent)/100 // rounded up, without an overflow
 }
 
-// logReached logs each threshold that a key has reached by more use or by a lower quota. The caller holds mu.
+// shareForThresholds is like shareInForce, but also has the share of an earlier plan's key, whose last requests can
+// still take the group past a threshold. The caller holds mu.
+func (b *Books) shareForThresholds(k quota.Key, named namedKey) statement.Share {
+	inUse := b.own.keysOf[named.account]
+	if len(inUse) == 0 || slices.Contains(inUse, k) {
+		return b.shareInForce(k)
+	}
+	if h, _, ok := b.headings.read(named.entry); ok && h.OwnQuota {
+		if share, isShared := b.shareOf(h.Period().Month, named.account, k); isShared {
+			return share
+		}
+	}
+	return b.shareInForce(k)
+}
+
+// logReached logs each threshold that a key has reached by more use or by a lower quota. Under an own quota, the
+// use of the key's whole group counts. The caller holds mu.
 func (b *Books) logReached(key uint64, named namedKey, before progress, used int64) {
-	extra := b.Extra(quota.Key(key))
+	share := b.shareForThresholds(quota.Key(key), named)
+	extra := share.Extra
+	before.used += share.UsedElsewhere
+	used += share.UsedElsewhere
 	now := progress{used, named.quota}
 	for _, percent := range thresholds {
 		if before.hasReached(percent, extra) || !now.hasReached(percent, extra) {

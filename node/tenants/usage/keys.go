@@ -8,6 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/quota/statement"
@@ -28,12 +29,12 @@ func billedLimits(tables []*routetable.Table) (billed []*routetable.CompiledLimi
 	return billed
 }
 
-// ownBursts returns the amounts of the tenants' own quotas by key. It includes the periods that begin soon, so that the
+// ownAmounts returns the amounts of the tenants' own quotas by key. It includes the periods that begin soon, so that the
 // amounts are there in time.
-func ownBursts(
+func ownAmounts(
 	secret *quota.Secret, billed []*routetable.CompiledLimit, tenants []*routetable.CompiledTenant, now time.Time,
-) map[quota.Key]int64 {
-	bursts := map[quota.Key]int64{}
+) map[quota.Key]books.OwnAmounts {
+	amounts := map[quota.Key]books.OwnAmounts{}
 	for _, t := range tenants {
 		cycle := live.TenantCycle(t)
 		for _, l := range billed {
@@ -46,11 +47,16 @@ func ownBursts(
 				period := cycle.PeriodAt(at)
 				terms := live.TermsOf(rate, t, period)
 				key := cycle.Key(secret, limits.RateOf(rate), t.AppendIdentity(nil), period)
-				bursts[key] = terms.Quota + terms.Overage
+				amounts[key] = books.OwnAmounts{
+					Burst:    terms.Quota + terms.Overage,
+					Account:  statement.Account(&terms),
+					Month:    period.Month,
+					OwnQuota: terms.OwnQuota,
+				}
 			}
 		}
 	}
-	return bursts
+	return amounts
 }
 
 // candidates implements books.Candidates.

@@ -100,6 +100,6 @@ func (s *Statements) ApplyOwnQuotas() bool {
 		return false
 	}
 	s.applied = inputs
-	s.cfg.Books.SetOwnBursts(ownBursts(inputs.secret, billedLimits(tables), s.cfg.Stored.WithOwnQuotas(), now))
+	s.cfg.Books.SetOwnAmounts(ownAmounts(inputs.secret, billedLimits(tables), s.cfg.Stored.WithOwnQuotas(), now))
 	return true
 }

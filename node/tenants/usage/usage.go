@@ -117,6 +117,7 @@ func (r *report) rowsAfter(name string) []statement.Row {
 
 func describe(row *statement.Row) api.TenantQuota {
 	q := limits.DescribeMonth(&row.Terms, row.Used, row.Extra)
+	q.Rate = routetable.Rate{N: row.WholeQuota(), Per: routetable.Month}.String()
 	q.TenantID = row.TenantID
 	q.Plan = row.Plan
 	q.From = row.Period().Start
