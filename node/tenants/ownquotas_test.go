@@ -44,7 +44,7 @@ func TestAnOwnQuotaAndOverageContinueTheCount(t *testing.T) {
 
 	export := p.save("export.json", p.run("tenants", "tenant export", `"quotas":{"calls":{"quota":6,"overage":2}}`))
 	p.run("tenants", "tenant put acme --quota calls= --wait all")
-	p.wantAmounts("acme", api.TenantQuota{Limit: 3, Used: 8})
+	p.wantAmounts("acme", api.TenantQuota{Limit: 3, Used: 8, Overage: 2}) // the statement still bills it
 	p.run("tenants", "tenant usage acme -o csv --month "+month.String(), ",6,8,false,false,0,2,")
 	p.run("tenants", "tenant import --wait all "+export, "changed the own quotas of 1 tenant")
 	p.setClocks(month+1, 2)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -264,7 +265,9 @@ func (b *business) checkRequests(m *machine, rows map[statementName][]api.Tenant
 		for _, row := range ofStatement {
 			s := sale{name, row.Plan}
 			billed[s] += row.Used
-			if quota, isServed := b.served[s]; row.Used != 0 && (!isServed || row.Limit-row.Extra < quota || row.Reconstructed) {
+			whole, _ := strconv.ParseInt(strings.TrimSuffix(row.Rate, "/month"), 10, 64) // rows can share an own quota
+			isWrong := row.Limit < row.Used || row.Reconstructed
+			if quota, isServed := b.served[s]; row.Used != 0 && (!isServed || whole < quota || isWrong) {
 				b.log.fail("%s has the row %+v, but its request had the quota %d", m.name, row, quota)
 			}
 		}
