@@ -26,6 +26,9 @@ type Tenant struct {
 
 	Cell    string   `json:"cell,omitempty"`    // The cell, which routes map to an upstream.
 	Regions []string `json:"regions,omitempty"` // The only regions whose endpoints get the tenant's requests. If it is absent, all regions do.
+
+	// The changes of the plan and of the own quotas that have not begun yet, ordered by time.
+	Pending []PendingChange `json:"pending,omitempty"`
 }
 
 // OwnQuota replaces the amounts of a monthly limit for one tenant, whatever its plan is.
@@ -84,6 +87,10 @@ type TenantRequest struct {
 	// The only regions whose endpoints get the tenant's requests, or an empty list for all regions. If it is absent, an
 	// existing tenant keeps its regions.
 	Regions *[]string `json:"regions,omitempty"`
+
+	// When the plan and the own quotas of the request begin: `period-end`, a date in UTC, or a time, at most 400 days
+	// ahead. If it is absent, they begin now. Either way, the request cancels a pending change of the same setting.
+	From string `json:"from,omitempty"`
 
 	// Changes the tenant only if it exists. Otherwise the status is 404.
 	IfExists bool `json:"if_exists,omitempty"`
@@ -170,6 +177,9 @@ type TenantOptions struct {
 	Timeout time.Duration // of Wait; zero means the node's default
 	DryRun  bool          // only for an import: check it, but change nothing
 
+	// Restore lets an import create the tenants that were removed after the export.
+	Restore bool
+
 	// FromCSV says that an import comes from a CSV file, whose dates may be those of keys instead of tenants.
 	FromCSV bool
 
@@ -186,6 +196,9 @@ func (o TenantOptions) query() url.Values {
 	}
 	if o.DryRun {
 		query.Set("dry_run", "true")
+	}
+	if o.Restore {
+		query.Set("restore", "true")
 	}
 	return query
 }

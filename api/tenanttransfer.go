@@ -37,13 +37,14 @@ type TenantRecord struct {
 	Plan      string            `json:"plan,omitempty"`      // The plan. A new tenant needs one.
 	Priority  string            `json:"priority,omitempty"`  // The priority for load shedding.
 	Suspended bool              `json:"suspended,omitempty"` // Whether the tenant is suspended. An import never ends a suspension.
-	Created   time.Time         `json:"created,omitzero"`    // When the tenant was created. An import skips a record that is older than the stored tenant and shares no key with it.
+	Created   time.Time         `json:"created,omitzero"`    // When the tenant was created. An import skips a record that is older than the stored tenant and shares no key with it, or older than a removal of the name.
 	Keys      []TenantKeyRecord `json:"keys,omitempty"`      // The keys. An import adds them to the keys that the tenant has.
 
 	// The day from 1 to 31 on which the tenant's monthly quotas start again.
 	BillingDay *int `json:"billing_day,omitempty"`
 
-	// The tenant's own amounts of monthly limits, by the name of the limit. An import keeps the amounts that are absent.
+	// The tenant's own amounts of monthly limits, by the name of the limit. Without `quotas_changed`, an import
+	// keeps the amounts that are absent.
 	Quotas map[string]OwnQuota `json:"quotas,omitempty"`
 
 	// The cell. An import sets it if `cell_changed` is later than the stored tenant's. Without that time, it sets the
@@ -58,6 +59,17 @@ type TenantRecord struct {
 
 	// When the regions were last set or cleared.
 	RegionsChanged time.Time `json:"regions_changed,omitzero"`
+
+	// The changes of the plan and of the own quotas that have not begun yet. An import treats each as part of its setting.
+	Pending []PendingChange `json:"pending,omitempty"`
+
+	// When the plan was last set or scheduled. If the record has this time, an import sets the plan only if the time is
+	// later than the stored tenant's.
+	PlanChanged time.Time `json:"plan_changed,omitzero"`
+
+	// When the own quotas were last set, cleared or scheduled. An import treats it like `plan_changed`, and then
+	// replaces all own quotas.
+	QuotasChanged time.Time `json:"quotas_changed,omitzero"`
 
 	// Imports the route table's tenant with this name: its keys, and its plan, priority, cell and regions unless the
 	// record has others. It needs the role `write`.

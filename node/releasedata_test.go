@@ -311,7 +311,10 @@ func (s sample) dump(t *testing.T, n *Node) string {
 		get(path)
 	}
 	if sampleTimes[s.name] <= sampleTimes["0.9.0"] {
-		dropPlacementTimes(dump["/v1/tenant-export"])
+		dropExportFields(dump["/v1/tenant-export"], "cell_changed", "regions_changed")
+	}
+	if sampleTimes[s.name] <= sampleTimes["0.10.0"] {
+		dropExportFields(dump["/v1/tenant-export"], "plan_changed", "quotas_changed")
 	}
 	var list struct{ Tenants []struct{ Name string } }
 	if err := json.Unmarshal(get("/v1/tenants"), &list); err != nil {
@@ -342,12 +345,13 @@ func (s sample) dump(t *testing.T, n *Node) string {
 	return string(text) + "\n"
 }
 
-// dropPlacementTimes removes the fields of an export that the dumps of 0.9.0 do not have.
-func dropPlacementTimes(export any) {
+// dropExportFields removes fields of tenants that the dumps of earlier releases do not have.
+func dropExportFields(export any, fields ...string) {
 	tenants, _ := export.(map[string]any)["tenants"].([]any)
 	for _, tenant := range tenants {
-		delete(tenant.(map[string]any), "cell_changed")
-		delete(tenant.(map[string]any), "regions_changed")
+		for _, field := range fields {
+			delete(tenant.(map[string]any), field)
+		}
 	}
 }
 

@@ -27,7 +27,7 @@ routes whose 'plans' list its plan.`,
 	},
 		tenantCreateCommand(), tenantPutCommand(), tenantShowCommand(), tenantListCommand(), tenantKeyCommand(),
 		tenantSuspendCommand(), tenantResumeCommand(), tenantRemoveCommand(), tenantExportCommand(),
-		tenantImportCommand(), tenantUsageCommand(), tenantExtraCommand(), tenantResetCommand(),
+		tenantImportCommand(), tenantUsageCommand(), tenantHistoryCommand(), tenantExtraCommand(), tenantResetCommand(),
 	)
 }
 
@@ -74,7 +74,11 @@ func tenantPutCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "put NAME",
 		Short: "Create a tenant, or change its plan, cell or other settings",
+		Long: `With --from, a new plan or new own quotas begin later. A tenant can have one pending
+change of its plan and one of its own quotas. Any later change of the same setting
+cancels the pending change, even if it repeats today's value.`,
 		Example: `  meshgw tenant put acme --plan pro
+  meshgw tenant put acme --plan free --from period-end
   meshgw tenant put acme --priority high
   meshgw tenant put acme --quota calls=2000000 --overage calls=500000
   meshgw tenant put acme --cell c2 --regions eu,uk --wait all`,
@@ -87,12 +91,18 @@ func tenantPutCommand() *cobra.Command {
 	quotas := addQuotaFlags(cmd)
 	cell := cmd.Flags().String("cell", "", "`NAME` of the cell, which routes map to an upstream, or '' for none")
 	regions := addRegionsFlag(cmd)
+	from := cmd.Flags().String("from", "",
+		"`WHEN` the plan and the own quotas begin: period-end, a date in UTC, or a time (default: now)")
 	ifExists := cmd.Flags().Bool("if-exists", false, "fail instead of creating the tenant")
 	put := func(client *api.Client, args []string, o api.TenantOptions) (api.TenantChange, error) {
 		ask := api.TenantRequest{Plan: *plan, BillingDay: billingDay(), Regions: regions(), IfExists: *ifExists}
 		var err error
 		if ask.Quotas, err = quotas(); err != nil {
 			return api.TenantChange{}, err
+		}
+		ask.From = *from
+		if cmd.Flags().Changed("from") && *from == "" {
+			return api.TenantChange{}, fmt.Errorf("%w: --from is empty: expected period-end, a date or a time", errUsage)
 		}
 		if cmd.Flags().Changed("cell") {
 			ask.Cell = cell
@@ -109,6 +119,7 @@ func tenantPutCommand() *cobra.Command {
 			printf(cmd.OutOrStdout(), "tenant %s has %s\n", c.Tenant.Name, describeSettings(c.Tenant))
 		}
 		printOwnQuotas(cmd.OutOrStdout(), c.Tenant.Quotas)
+		printPending(cmd.OutOrStdout(), c.Tenant.Pending)
 	})
 }
 
@@ -261,7 +272,7 @@ func printTenant(w io.Writer, tenant api.Tenant) error {
 	if err := printTenants(w, []api.Tenant{tenant}); err != nil {
 		return err
 	}
-	if tenant.BillingDay != 0 || tenant.Cell != "" || len(tenant.Regions)+len(tenant.Quotas) > 0 {
+	if tenant.BillingDay != 0 || tenant.Cell != "" || len(tenant.Regions)+len(tenant.Quotas)+len(tenant.Pending) > 0 {
 		printf(w, "\n")
 	}
 	if tenant.BillingDay != 0 {
@@ -274,6 +285,7 @@ func printTenant(w io.Writer, tenant api.Tenant) error {
 	if len(tenant.Regions) > 0 {
 		printf(w, "regions: %s\n", strings.Join(tenant.Regions, ","))
 	}
+	printPending(w, tenant.Pending)
 	if len(tenant.Keys) == 0 {
 		return nil
 	}

@@ -30,7 +30,9 @@ revoked.
 The import creates the missing tenants, sets plans, priorities and billing days,
 suspends tenants, adds keys and revocations, and shortens expiries. It removes no tenant,
 ends no suspension, extends no expiry, and skips revoked keys. It sets a cell or regions
-only if an export has newer ones, or if the tenant has never had them. It is safe to repeat.
+only if an export has newer ones, or if the tenant has never had them. An export also
+takes back no later change of a plan or of own quotas, and restores a removed tenant only
+if --only names it. An import is therefore safe to repeat.
 Standard error lists each kind of change, and everything that was not applied.
 
 With --from-routes, the arguments are tenants of the route table, which are copied with
@@ -48,7 +50,8 @@ from the route file next. This needs the role write.`,
 	var reading tenantfile.Options
 	cmd.Flags().StringVar(&reading.Plan, "plan", "",
 		"plan for the tenants of --from-routes, or for the tenants that have no plan in the file")
-	cmd.Flags().StringArrayVar(&reading.Only, "only", nil, "import only the tenant with this `NAME` (repeatable)")
+	cmd.Flags().StringArrayVar(&reading.Only, "only", nil,
+		"import only the tenant with this `NAME`, even if it has been removed (repeatable)")
 	cmd.Flags().StringToStringVar(&reading.Columns, "column", nil,
 		"read a field from the CSV column with another header, as `FIELD=HEADER` (repeatable)")
 	output := addOutputFlag(cmd, "text", "json")
@@ -69,6 +72,7 @@ from the route file next. This needs the role write.`,
 		}
 		printWarnings(cmd.ErrOrStderr(), strings.Join(file.Warnings, "\n"))
 		options.FromCSV = file.IsCSV
+		options.Restore = len(reading.Only) > 0
 		result, err := importTenants(cmd.Context(), client, file.Batches(), *options)
 		if err != nil {
 			return err
@@ -130,7 +134,7 @@ func importTenants(
 	}
 	sum := api.TenantImport{Skipped: []api.SkippedKey{}}
 	if len(batches) > 1 {
-		dryRun := api.TenantOptions{DryRun: true, FromCSV: o.FromCSV}
+		dryRun := api.TenantOptions{DryRun: true, Restore: o.Restore, FromCSV: o.FromCSV}
 		if _, err := checkTenantImport(ctx, client, batches, dryRun); err != nil {
 			return sum, err
 		}

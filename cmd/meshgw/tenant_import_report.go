@@ -71,6 +71,17 @@ var effectWordings = map[string]effectWording{
 	api.ImportCellSet:           {"set the cell of", "set the cell of", "tenant", ""},
 	api.ImportRegionsSet:        {"set the regions of", "set the regions of", "tenant", ""},
 
+	api.ImportChangeScheduled: {"scheduled", "schedule", "change", ""},
+
+	api.ImportPlanKept: {
+		"kept the plan of", "keep the plan of", "tenant", "the file is not newer; 'meshgw tenant put' changes it",
+	},
+	api.ImportQuotasKept: {
+		"kept the own quotas of", "keep the own quotas of", "tenant",
+		"the file is not newer; 'meshgw tenant put' changes them",
+	},
+	api.ImportRemovalKept: {"skipped", "skip", "removed tenant", "only --only NAME restores a tenant"},
+
 	api.ImportCellKept: {"kept the cell of", "keep the cell of", "tenant", "not newer; 'meshgw tenant put' moves it"},
 	api.ImportRegionsKept: {
 		"kept the regions of", "keep the regions of", "tenant", "not newer; 'meshgw tenant put' changes them",

@@ -7,7 +7,7 @@ func (x *index) ByName(name string) *live.Tenant {
 	x.lookupMu.RLock()
 	defer x.lookupMu.RUnlock()
 	if a := x.find(name); a != nil {
-		return a.tenant
+		return x.tenantNow(a)
 	}
 	return nil
 }

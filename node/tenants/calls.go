@@ -61,8 +61,8 @@ func (s *Store) Calls() []admincalls.Call {
 			Query:  admincalls.RejectUnknown,
 			Body:   api.TenantRequest{}, Result: api.TenantChange{},
 			Statuses: admincalls.Statuses{
-				409: "The route table has a tenant with this name, or the mesh is full.",
-				422: "A name, the priority, the billing day or a quota is invalid, or a new tenant has no plan.",
+				409: "The route table has a tenant with this name, the mesh is full, or a member is too old for `from`.",
+				422: "A name, the priority, the billing day, a quota or `from` is invalid, or a new tenant has no plan.",
 				507: admincalls.DiskFull,
 			},
 			Audit:  audit,
@@ -201,6 +201,8 @@ func (s *Store) Calls() []admincalls.Call {
 				wait,
 				timeout,
 				admincalls.Boolean("dry_run", "Checks the import, but changes nothing."),
+				admincalls.Boolean("restore", "Also creates the tenants that were removed after their `created`.").
+					AddedIn("0.11.0"),
 				importSourceParam(),
 			},
 			Query: admincalls.RejectUnknown,
@@ -255,6 +257,7 @@ func optionsOf(r *admincalls.Request) api.TenantOptions {
 		Wait:    r.Query.Text("wait"),
 		Timeout: admincalls.WaitOptions(r.Query).Timeout,
 		DryRun:  r.Query.Bool("dry_run"),
+		Restore: r.Query.Bool("restore"),
 		FromCSV: r.Header.Get(api.TenantSourceHeader) == "csv",
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/tenants/placement"
+	"github.com/meshgw/meshgw/node/tenants/terms"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -86,11 +87,17 @@ func checkPlacement(cell string, regions []string) error {
 
 // notePlacement counts a tenant for the checks of the routes that admit it. before is nil for a new tenant.
 func (d *draft) notePlacement(before *account, plan, cell, regions string) {
-	move := placement.Move{
-		To: placement.Group{Plan: plan, Cell: cell, Regions: routetable.NewRegionSet(splitRegions(regions))},
-	}
+	var from placement.Group
 	if before != nil {
-		move.From = placement.GroupOf(before.tenant.CompiledTenant)
+		from = placement.GroupOf(before.tenant.CompiledTenant)
+	}
+	d.noteMove(from, plan, cell, regions)
+}
+
+func (d *draft) noteMove(from placement.Group, plan, cell, regions string) {
+	move := placement.Move{
+		From: from,
+		To:   placement.Group{Plan: plan, Cell: cell, Regions: routetable.NewRegionSet(splitRegions(regions))},
 	}
 	d.placed.Add(move.To, 1)
 	d.moves[move]++
@@ -119,14 +126,18 @@ func (d *draft) putPlacement(a *account, r api.TenantRequest) {
 		d.set(kindRegions, a.name, a.ids, &record{regions: regions})
 	}
 	d.notePlacement(a, cmp.Or(r.Plan, a.tenant.Plan), cell, regions)
+	if pending := a.withPendingPlan(); pending != nil && r.Plan == "" {
+		d.notePendingPlan(a, pending.Plan, cell, regions)
+	}
 }
 
-// maxClockSkew is how far in the future the time of an imported placement may be.
+// maxClockSkew is how far in the future the time of an imported setting may be.
 const maxClockSkew = time.Hour
+
+var errFuture = errors.New("the time is in the future")
 
 // checkPlacementTimes rejects times in the future, with which a file would win over every later move.
 func (im *importer) checkPlacementTimes(t api.TenantRecord) error {
-	errFuture := errors.New("the time is in the future")
 	switch latest := im.now.Add(maxClockSkew); {
 	case t.CellChanged.After(latest):
 		return invalid("cell_changed", errFuture)
@@ -138,7 +149,8 @@ func (im *importer) checkPlacementTimes(t api.TenantRecord) error {
 
 // importPlacement gives an existing tenant the cell and the regions of a record if they are newer than its own. It also
 // writes a newer value that is the same, because its time keeps an export of the meantime from moving the tenant.
-func (im *importer) importPlacement(t api.TenantRecord, ids []uint64, old settings) {
+// plan is what the tenant has after the import.
+func (im *importer) importPlacement(t api.TenantRecord, ids []uint64, old settings, plan terms.State) {
 	cell := old.cell.value
 	if old.cell.yieldsTo(t.Cell, t.CellChanged) {
 		cell = t.Cell
@@ -162,7 +174,8 @@ func (im *importer) importPlacement(t api.TenantRecord, ids []uint64, old settin
 	case !areSameRegions(splitRegions(regions), t.Regions) && (imported != "" || !t.RegionsChanged.IsZero()):
 		im.report(api.ImportRegionsKept, t.Name, "", keptInsteadOf(regions, imported))
 	}
-	im.notePlacement(im.find(t.Name), cmp.Or(t.Plan, old.plan), cell, regions)
+	im.notePlacement(im.find(t.Name), plan.Value, cell, regions)
+	im.notePendingPlan(im.find(t.Name), plan.Next, cell, regions)
 }
 
 func keptInsteadOf(stored, imported string) string {

@@ -2,13 +2,16 @@ package tenants
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/node/tenants/terms"
 )
 
 // Each change writes its entry even if this node already has that value. Another node may have a newer value that has
@@ -26,6 +29,7 @@ func (s *Store) PutTenant(
 		return api.TenantChange{}, err
 	}
 	isNew := false
+	var from time.Time
 	result, err := s.changeTenant(ctx, change{
 		tenant:        name,
 		TenantOptions: o,
@@ -38,6 +42,10 @@ func (s *Store) PutTenant(
 			}
 			if err := checkPlacement(orZero(r.Cell), orZero(r.Regions)); err != nil {
 				return err
+			}
+			from = d.now.UTC()
+			if isNew && r.From != "" {
+				return invalid("from", errors.New("there is no such tenant yet, and a new tenant begins now"))
 			}
 			if isNew {
 				ids, err := d.signUp(name, record{
@@ -55,8 +63,14 @@ func (s *Store) PutTenant(
 			if err := d.checkNoClash(name); err != nil {
 				return err
 			}
+			if err := d.setBeginning(a, r); err != nil {
+				return err
+			}
+			if d.begins != 0 {
+				from = timeOfMilliseconds(d.begins)
+			}
 			if r.Plan != "" {
-				d.set(kindPlan, name, a.ids, &record{plan: r.Plan})
+				d.putTerm(name, a.ids, terms.Plan, r.Plan)
 				d.warnOfNewPlan(name, r.Plan)
 			}
 			if r.Priority != nil {
@@ -72,10 +86,9 @@ func (s *Store) PutTenant(
 	result.Created = isNew
 	s.cfg.Log.Info().
 		Str("tenant", name).
-		Str("plan", result.Tenant.Plan).
 		Str("cell", result.Tenant.Cell).
 		Strs("regions", result.Tenant.Regions).
-		Func(logBilling(result.Tenant)).
+		Func(logTerms(result.Tenant, from)).
 		Str("by", o.By.Name).
 		Msg("tenant stored")
 	return result, nil
@@ -129,7 +142,7 @@ func (d *draft) setSuspension(name string, r *record) error {
 	return nil
 }
 
-// RemoveTenant removes a tenant with its keys. The tenant's revocations stay.
+// RemoveTenant removes a tenant with its keys. The tenant's revocations and its history stay.
 func (s *Store) RemoveTenant(ctx context.Context, name string, o api.TenantOptions) (api.TenantChange, error) {
 	var removed api.Tenant
 	remove := func(d *draft) error {
@@ -138,6 +151,7 @@ func (s *Store) RemoveTenant(ctx context.Context, name string, o api.TenantOptio
 			return err
 		}
 		removed = d.describe(a)
+		d.recordRemoval(a)
 		for _, entry := range d.relied {
 			if _, exists := d.values.Get(entry); exists {
 				d.writes[entry] = nil

@@ -34,6 +34,12 @@ type draft struct {
 	now    time.Time
 	tables []*routetable.Table
 
+	checkUpgraded func(feature string) error // see Config.CheckUpgraded
+
+	begins        int64 // when the plan and the own quotas of a request begin, in milliseconds since 1970; zero means now
+	growth        historyGrowth
+	reliedHistory []string // like relied, for h/ entries
+
 	placed placement.Counts       // the tenants whose plan, cell or regions the draft sets
 	moves  map[placement.Move]int // the same tenants, with what they had before
 
@@ -53,6 +59,7 @@ func (s *Store) commit(ctx context.Context, c change) (warnings []string, wait *
 	}
 	d := &draft{index: s.index, tables: s.cfg.Tables(), writes: map[string]*record{}, placed: placement.Counts{}}
 	d.moves = map[placement.Move]int{}
+	d.checkUpgraded = s.cfg.CheckUpgraded
 	if err := s.save(c, d); err != nil {
 		return nil, nil, err
 	}
@@ -60,7 +67,7 @@ func (s *Store) commit(ctx context.Context, c change) (warnings []string, wait *
 		d.warn("%s", gap)
 	}
 	if c.Wait != "" && !c.DryRun {
-		wait = s.await(ctx, slices.AppendSeq(d.relied, maps.Keys(d.writes)), c)
+		wait = s.await(ctx, slices.AppendSeq(slices.Concat(d.relied, d.reliedHistory), maps.Keys(d.writes)), c)
 	}
 	return d.warnings, wait, nil
 }
@@ -77,6 +84,7 @@ func (s *Store) save(c change, d *draft) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		d.now = s.cfg.Now()
+		s.beginDueChanges()
 		if err := c.fill(d); err != nil {
 			return nil, err
 		}
@@ -141,6 +149,9 @@ func (d *draft) existing(name string) (*account, error) {
 		for _, kind := range tenantKinds {
 			d.relied = append(d.relied, tenantEntry(kind, name, id))
 		}
+	}
+	if a.isScheduled {
+		d.reliedHistory = append(d.reliedHistory, d.history.entries[name]...)
 	}
 	return a, nil
 }

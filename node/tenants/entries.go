@@ -28,6 +28,7 @@ const (
 	kindCell       = "c" // c/NAME/ID has a later cell, which may be empty
 	kindRegions    = "g" // g/NAME/ID has a later list of regions, which may be empty
 	kindSuspension = "s" // s/NAME/ID exists while the tenant is suspended
+	kindHistory    = "h" // h/NAME/ID/RANDOM has a change of the plan or the own quotas, or a removal; see history.go
 	kindKey        = "k" // k/HASH has the tenant, the ID, the key's name, the time and the expiry
 	kindRevocation = "r" // r/HASH has the tenant, the key's name and the time; it wins over both kinds of keys
 
@@ -62,6 +63,12 @@ type record struct {
 
 	from, until int64  // seconds since 1970
 	quotas      []byte // see encodeQuotas
+
+	// These are the times of a terms.Change. written is zero if the change is undated, and the others if they equal it.
+	written, begins, decided int64
+
+	setting       uint8  // the terms.Setting of an h/ entry
+	copiedVersion uint64 // the version of the entry that an h/ entry is a copy of
 }
 
 func (r *record) fields() protofields.Message {
@@ -83,6 +90,11 @@ func (r *record) fields() protofields.Message {
 		20: &r.from,
 		21: &r.until,
 		22: &r.quotas,
+		23: &r.written,
+		24: &r.begins,
+		25: &r.decided,
+		26: &r.setting,
+		27: &r.copiedVersion,
 	}
 }
 

@@ -68,6 +68,7 @@ func (x *index) export(a *account) api.TenantRecord {
 		t.BillingDay = &day
 	}
 	t.Quotas = describeQuotas(s.billing.quotas)
+	s.exportTerms(&t, x.now())
 	for _, k := range x.keysOf(a) {
 		t.Keys = append(t.Keys, api.TenantKeyRecord{
 			Name:    k.keyName,

@@ -7,11 +7,16 @@ import (
 	"github.com/meshgw/meshgw/node/doctor"
 )
 
-// Findings reports where the route table does not fit the tenants, and the keys that were added with different scopes.
+// Findings reports where the route table does not fit the tenants, the keys that were added with different scopes,
+// and the scheduled changes that a member ignores.
 func (s *Store) Findings() []api.Finding {
 	const replaceKey = "meshgw tenant key revoke TENANT KEY_NAME # after the customer has got a new key"
-	return append(s.Problems().Findings(),
-		doctor.Each("key_scopes_differ", s.ReplacedScopes(doctor.MaxPerCode), replaceKey)...)
+	const upgrade = "meshgw members # upgrade or remove the nodes of the earlier release"
+	return slices.Concat(
+		s.Problems().Findings(),
+		doctor.Each("key_scopes_differ", s.ReplacedScopes(doctor.MaxPerCode), replaceKey),
+		doctor.Each("tenant_schedule_ignored", s.ignoredSchedules(), upgrade),
+	)
 }
 
 // Problems describes where a route table does not fit the tenants.

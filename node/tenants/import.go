@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/node/tenants/terms"
 )
 
 // ImportTenants applies a whole batch, or none of it.
@@ -17,11 +18,12 @@ func (s *Store) ImportTenants(
 	ctx context.Context, batch api.TenantBatch, o api.TenantOptions,
 ) (api.TenantImport, error) {
 	im := importer{
-		mayMove:  o.By.Role == api.RoleWrite,
-		fromCSV:  o.FromCSV,
-		names:    map[string]bool{},
-		hashes:   map[hash]bool{},
-		revoking: map[hash]string{},
+		mayMove:    o.By.Role == api.RoleWrite,
+		mayRestore: o.Restore,
+		fromCSV:    o.FromCSV,
+		names:      map[string]bool{},
+		hashes:     map[hash]bool{},
+		revoking:   map[hash]string{},
 	}
 	im.result.Skipped = []api.SkippedKey{}
 	warnings, wait, err := s.commit(ctx, change{
@@ -54,8 +56,9 @@ func (s *Store) ImportTenants(
 // importer adds a batch to a draft.
 type importer struct {
 	*draft
-	mayMove bool // the caller may import the tenants of the route table
-	fromCSV bool // see api.TenantOptions.FromCSV
+	mayMove    bool // the caller may import the tenants of the route table
+	mayRestore bool // see api.TenantOptions.Restore
+	fromCSV    bool // see api.TenantOptions.FromCSV
 
 	names    map[string]bool // the tenants so far
 	hashes   map[hash]bool   // the keys so far
@@ -88,7 +91,7 @@ func (im *importer) addBatch(batch api.TenantBatch) error {
 		if err != nil {
 			im.reject(at, err)
 		}
-		plans = append(plans, t.Plan)
+		plans = append(plans, t.Plan, im.importedPlan(t).Next)
 	}
 	if im.problem != nil {
 		return im.problem
@@ -149,11 +152,14 @@ func (im *importer) addTenant(at place, t api.TenantRecord) error {
 	if err := im.checkPlacementTimes(t); err != nil {
 		return err
 	}
+	if err := im.checkTerms(t); err != nil {
+		return err
+	}
 	if im.names[t.Name] {
 		return invalid("name", errors.New("the import has this tenant twice"))
 	}
 	im.names[t.Name] = true
-	if im.skipFormerOwner(t) {
+	if im.skipFormerOwner(t) || im.skipRemoved(t) {
 		return nil
 	}
 	if err := im.checkNoClash(t.Name); err != nil && t.Suspended {
@@ -222,39 +228,26 @@ func (im *importer) putSettings(t api.TenantRecord) (ids []uint64, err error) {
 		ids = a.ids
 		old = im.settingsOf(t.Name, ids)
 		im.result.Existing++
-		im.importPlacement(t, ids, old)
+		plan, err := im.importPlan(t, ids, old.planState)
+		if err != nil {
+			return nil, err
+		}
+		im.importPlacement(t, ids, old, plan)
 	case !im.mayMove && tenantInTables(im.tables, t.Name) != nil:
 		return nil, nameIsTaken(t.Name)
 	case t.Plan == "":
 		return nil, invalid("plan", errNoPlan)
 	default:
-		if err := checkPlacement(t.Cell, t.Regions); err != nil {
+		if ids, err = im.createTenant(t); err != nil {
 			return nil, err
 		}
-		ids = im.create(t.Name, record{
-			plan:     t.Plan,
-			priority: t.Priority,
-			cell:     t.Cell,
-			regions:  joinRegions(t.Regions),
-			time:     secondsOf(cmp.Or(t.Created, im.now)),
-
-			cellTime:    millisecondsOf(t.CellChanged),
-			regionsTime: millisecondsOf(t.RegionsChanged),
-		})
-		old = settings{plan: t.Plan, priority: t.Priority}
-		im.result.Created++
-		im.report(api.ImportTenantCreated, t.Name, "", "")
-	}
-	if t.Plan != "" && t.Plan != old.plan {
-		im.set(kindPlan, t.Name, ids, &record{plan: t.Plan})
-		im.warnOfNewPlan(t.Name, t.Plan)
-		im.report(api.ImportPlanChanged, t.Name, "", fromTo(old.plan, t.Plan))
+		old = settings{priority: t.Priority}
 	}
 	if t.Priority != "" && t.Priority != old.priority {
 		im.set(kindPriority, t.Name, ids, &record{priority: t.Priority})
 		im.report(api.ImportPriorityChanged, t.Name, "", fromTo(cmp.Or(old.priority, "none"), t.Priority))
 	}
-	if err := im.importBilling(t, ids, old.billing); err != nil {
+	if err := im.importBilling(t, ids, old); err != nil {
 		return nil, err
 	}
 	if t.Suspended && !old.isSuspended {
@@ -265,4 +258,27 @@ func (im *importer) putSettings(t api.TenantRecord) (ids []uint64, err error) {
 		im.report(api.ImportSuspensionKept, t.Name, "", "")
 	}
 	return ids, nil
+}
+
+// createTenant adds the tenant of a record with its plan, priority, cell and regions, and returns its IDs.
+func (im *importer) createTenant(t api.TenantRecord) ([]uint64, error) {
+	plan := im.importedPlan(t)
+	ids := im.create(t.Name, record{
+		plan:     plan.Value,
+		priority: t.Priority,
+		cell:     t.Cell,
+		regions:  joinRegions(t.Regions),
+		time:     secondsOf(cmp.Or(t.Created, im.now)),
+
+		decided:     plan.Decided,
+		cellTime:    millisecondsOf(t.CellChanged),
+		regionsTime: millisecondsOf(t.RegionsChanged),
+	})
+	im.result.Created++
+	im.report(api.ImportTenantCreated, t.Name, "", "")
+	if plan.Begins == 0 {
+		return ids, nil
+	}
+	im.notePendingPlan(nil, plan.Next, t.Cell, joinRegions(t.Regions))
+	return ids, im.importTerm(t.Name, ids, terms.Plan, plan, terms.State{Value: plan.Value})
 }

@@ -84,8 +84,8 @@ func TestAnImportSkipsTheFormerOwnerOfAName(t *testing.T) {
 	r.wantKey(current, "acme pro")
 
 	r.must(r.addKey("acme", former)) // a shared key shows that both are the same customer
-	r.load(backup...)
-	r.wantKey(current, "acme free")
+	wantEffectKinds(t, r.load(backup...), api.ImportPlanKept, api.ImportKeyNameKept)
+	r.wantKey(current, "acme pro")
 }
 
 func TestACSVRecordIsSkippedOnlyIfItAndTheTenantHaveKeys(t *testing.T) {

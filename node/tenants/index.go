@@ -15,6 +15,7 @@ import (
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/internal/state/owned"
 	"github.com/meshgw/meshgw/node/tenants/placement"
+	"github.com/meshgw/meshgw/node/tenants/terms"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -27,7 +28,7 @@ type index struct {
 	values *owned.Map
 	now    func() time.Time
 
-	lookupMu sync.RWMutex // held to change keys, revoked, accounts, account.ids and account.tenant
+	lookupMu sync.RWMutex // held to change keys, revoked, accounts, and the ids, tenant and later of an account
 	keys     map[hash]keyRef
 	revoked  map[hash]revocation
 
@@ -43,6 +44,11 @@ type index struct {
 
 	withQuotas map[string]*routetable.CompiledTenant // the tenants that have quotas of their own
 	quotaEdits uint64                                // grows with each change of withQuotas
+
+	history   historyIndex
+	pending   map[string]*account // the accounts with pending changes
+	nextDue   int64               // no pending change begins earlier; in milliseconds since 1970
+	scheduled int                 // the number of accounts with isScheduled
 }
 
 // account has the entries that belong to a name.
@@ -50,8 +56,11 @@ type account struct {
 	name   string
 	ids    []uint64     // sorted
 	tenant *live.Tenant // nil if there are no IDs
+	later  *laterTerms  // nil if no change is pending; see tenantNow
 	// hashes are the hashes of the API keys, including keys whose ID does not exist.
 	hashes []hash
+
+	isScheduled bool // the plan or the own quotas are, or will be, only in the history
 }
 
 type keyRef struct {
@@ -89,6 +98,8 @@ func newIndex(values *owned.Map, now func() time.Time) *index {
 		groups:      placement.Counts{},
 		restricted:  map[string]int{},
 		withQuotas:  map[string]*routetable.CompiledTenant{},
+		history:     historyIndex{entries: map[string][]string{}},
+		pending:     map[string]*account{},
 	}
 }
 
@@ -100,7 +111,7 @@ func (x *index) ByAPIKey(sum hash) *live.Tenant {
 	if !ok || x.hasExpired(ref) {
 		return nil
 	}
-	return ref.owner.tenant
+	return x.tenantNow(ref.owner)
 }
 
 // LabelOf implements live.StoredTenants.
@@ -204,6 +215,7 @@ func (x *index) update(changed []string) {
 	if len(changed) > maxResorted {
 		x.sorted = nil
 	}
+	x.loadHistory(changed)
 	for _, entry := range slices.Backward(changed) { // keys last, so that none works before its revocation is known
 		kind, rest, _ := strings.Cut(entry, "/")
 		if slices.Contains(tenantKinds, kind) {
@@ -269,17 +281,26 @@ func (x *index) loadTenant(nameAndID string) {
 		ids = append(ids, id)
 		slices.Sort(ids)
 	}
-	before := a.tenant
-	after := x.settingsOf(name, ids).tenant(a.name, ids)
+	x.loadAccount(a, ids)
+}
+
+// loadAccount reads the entries of an account, which has these IDs from now on.
+func (x *index) loadAccount(a *account, ids []uint64) {
+	s := x.settingsOf(a.name, ids)
+	before := *a
+	after := s.tenant(a.name, ids)
+	later := s.laterTerms(a.name, ids)
 	x.lookupMu.Lock()
 	a.ids = ids
 	a.tenant = after
+	a.later = later
 	x.lookupMu.Unlock()
+	a.isScheduled = s.planState.IsScheduled || s.quotasState.IsScheduled
 
-	x.count(before, -1)
-	x.count(after, +1)
-	if x.sorted != nil && (before == nil) != (after == nil) {
-		if i, found := slices.BinarySearch(x.sorted, name); found {
+	x.count(&before, -1)
+	x.count(a, +1)
+	if x.sorted != nil && (before.tenant == nil) != (after == nil) {
+		if i, found := slices.BinarySearch(x.sorted, a.name); found {
 			x.sorted = slices.Delete(x.sorted, i, i+1)
 		} else {
 			x.sorted = slices.Insert(x.sorted, i, a.name)
@@ -290,14 +311,19 @@ func (x *index) loadTenant(nameAndID string) {
 	x.lookupMu.Unlock()
 }
 
-func (x *index) count(t *live.Tenant, change int) {
-	if t == nil {
+func (x *index) count(a *account, change int) {
+	if a.tenant == nil {
 		return
 	}
 	x.tenants += change
-	x.countOwnQuotas(t.CompiledTenant, change)
-	x.groups.Add(placement.GroupOf(t.CompiledTenant), change)
-	x.countRestricted(t.CompiledTenant, change)
+	x.countOwnQuotas(a.tenant.CompiledTenant, change)
+	x.countPlan(a.tenant.CompiledTenant, change)
+	x.countPending(a, change)
+}
+
+func (x *index) countPlan(t *routetable.CompiledTenant, change int) {
+	x.groups.Add(placement.GroupOf(t), change)
+	x.countRestricted(t, change)
 	x.plans[t.Plan] += change
 	if x.plans[t.Plan] == 0 {
 		delete(x.plans, t.Plan)
@@ -326,18 +352,19 @@ type settings struct {
 	isSuspended    bool
 	created        int64 // seconds since 1970
 	cell, regions  attribute
+
+	planState, quotasState terms.State // what plan and billing.quotas are derived from
 }
 
-// settingsOf combines the entries of a tenant. Of several values for one setting, the latest wins.
+// settingsOf combines the entries of a tenant. Of several values for one setting, the latest wins, unless it
+// is still pending.
 func (x *index) settingsOf(name string, ids []uint64) (s settings) {
-	var planVersion, priorityVersion uint64
+	var priorityVersion uint64
+	changes := x.recordedChangesOf(name, ids)
 	for _, id := range ids {
 		for _, kind := range tenantKinds {
 			r, version := x.read(tenantEntry(kind, name, id))
-			if r.plan != "" && version > planVersion {
-				s.plan = r.plan
-				planVersion = version
-			}
+			changes = x.appendChange(changes, kind, name, id, r, version)
 			hasPriority := r.priority != "" || kind == kindPriority
 			if hasPriority && version > priorityVersion {
 				s.priority = r.priority
@@ -354,7 +381,10 @@ func (x *index) settingsOf(name string, ids []uint64) (s settings) {
 			}
 		}
 	}
-	return s
+	now := x.now().UnixMilli()
+	s.planState = terms.NewTimeline(changes, terms.Plan).At(now)
+	s.quotasState = terms.NewTimeline(changes, terms.Quotas).At(now)
+	return s.at(now)
 }
 
 // tenant returns the tenant for requests, or nil if there are no IDs.

@@ -21,7 +21,8 @@ func (s *Store) ListTenants(q api.TenantQuery) (api.TenantPage, error) {
 			continue
 		}
 		a := s.index.find(name)
-		if (q.Plan != "" && a.tenant.Plan != q.Plan) || (q.Cell != "" && a.tenant.Cell != q.Cell) {
+		t := s.index.tenantNow(a)
+		if (q.Plan != "" && t.Plan != q.Plan) || (q.Cell != "" && t.Cell != q.Cell) {
 			continue
 		}
 		if len(page.Tenants) == cmp.Or(q.Limit, defaultPageSize) {
@@ -68,6 +69,7 @@ func (x *index) describe(a *account) api.Tenant {
 	}
 	t.BillingDay = s.billing.day()
 	t.Quotas = describeQuotas(s.billing.quotas)
+	t.Pending = s.describePending()
 	t.Keys = []api.TenantKey{}
 	for _, k := range x.keysOf(a) {
 		t.Keys = append(t.Keys, api.TenantKey{

@@ -10,6 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/protofields"
+	"github.com/meshgw/meshgw/node/tenants/terms"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -90,22 +91,31 @@ func (d *draft) setQuotas(name string, ids []uint64, changes map[string]api.OwnQ
 	if len(changes) == 0 {
 		return nil
 	}
-	if err := api.CheckOwnQuotas(changes); err != nil {
-		return invalid("quotas", err)
-	}
 	var stored []routetable.OwnQuota
 	if a := d.find(name); a != nil {
 		stored = a.tenant.OwnQuotas
 	}
+	quotas, err := mergeQuotas(stored, changes)
+	if err != nil {
+		return invalid("quotas", err)
+	}
+	d.putTerm(name, ids, terms.Quotas, string(encodeQuotas(quotas)))
+	return nil
+}
+
+// mergeQuotas is like withQuotas, but checks the changes and the result.
+func mergeQuotas(stored []routetable.OwnQuota, changes map[string]api.OwnQuota) ([]routetable.OwnQuota, error) {
+	if err := api.CheckOwnQuotas(changes); err != nil {
+		return nil, err
+	}
 	quotas := withQuotas(stored, changes)
 	if len(quotas) > maxOwnQuotas {
-		return invalid("quotas", fmt.Errorf("a tenant can have its own amounts for at most %d limits", maxOwnQuotas))
+		return nil, fmt.Errorf("a tenant can have its own amounts for at most %d limits", maxOwnQuotas)
 	}
 	if slices.ContainsFunc(quotas, func(q routetable.OwnQuota) bool { return !routetable.IsName(q.Limit) }) {
-		return invalid("quotas", fmt.Errorf("the name of a limit: %w", errName))
+		return nil, fmt.Errorf("the name of a limit: %w", errName)
 	}
-	d.set(kindQuotas, name, ids, &record{quotas: encodeQuotas(quotas)})
-	return nil
+	return quotas, nil
 }
 
 // hasBilledLimit reports whether a table in service has a limit with this name whose use is on statements.
@@ -132,6 +142,7 @@ func (x *index) countOwnQuotas(t *routetable.CompiledTenant, change int) {
 func (s *Store) QuotaEdits() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.beginDueChanges()
 	return s.index.quotaEdits
 }
 
@@ -139,6 +150,7 @@ func (s *Store) QuotaEdits() uint64 {
 func (s *Store) WithOwnQuotas() []*routetable.CompiledTenant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.beginDueChanges()
 	return slices.Collect(maps.Values(s.index.withQuotas))
 }
 
@@ -147,6 +159,7 @@ func (s *Store) WithOwnQuotas() []*routetable.CompiledTenant {
 func (s *Store) Identities() []*routetable.CompiledTenant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.beginDueChanges()
 	all := make([]*routetable.CompiledTenant, 0, s.index.tenants)
 	for _, a := range s.index.accounts {
 		if a.tenant == nil {

@@ -22,7 +22,8 @@ func (s *Store) Part() part.Part {
 			Snapshot:    s.BackupSnapshot,
 		}},
 		Services: map[string]part.Service{ConfirmService: s.ServeConfirm, SignUpService: s.serveSignUp},
-		Calls:    s.Calls(),
+		Calls:    append(s.Calls(), s.historyCalls()...),
+		Run:      s.Run,
 		Findings: s.Findings,
 	}
 }

@@ -20,8 +20,7 @@ type billingSettings struct {
 	newDay     *routetable.NewBillingDay
 	dayVersion uint64
 
-	quotas        []routetable.OwnQuota
-	quotasVersion uint64
+	quotas []routetable.OwnQuota // see settings.at
 }
 
 // follow takes an entry into account. It must get the entries of the first ID first.
@@ -38,9 +37,6 @@ func (s *billingSettings) follow(kind string, id uint64, isFirstID bool, r *reco
 	case kind == kindNewDay && version > s.dayVersion && r.from < r.until && r.until <= lastSecond:
 		s.newDay = &routetable.NewBillingDay{Day: r.billingDay, From: r.from, Until: r.until}
 		s.dayVersion = version
-	case kind == kindQuotas && version > s.quotasVersion:
-		s.quotas = decodeQuotas(r.quotas)
-		s.quotasVersion = version
 	}
 }
 
@@ -114,9 +110,9 @@ func (d *draft) warnOfNewPlan(name, plan string) {
 }
 
 // importBilling writes the billing day and the own quotas of a record, where they differ from the stored ones.
-func (im *importer) importBilling(t api.TenantRecord, ids []uint64, stored billingSettings) error {
+func (im *importer) importBilling(t api.TenantRecord, ids []uint64, old settings) error {
 	exists := im.find(t.Name) != nil
-	if day := cmp.Or(stored.day(), billing.FirstDay); t.BillingDay != nil && *t.BillingDay != day {
+	if day := cmp.Or(old.billing.day(), billing.FirstDay); t.BillingDay != nil && *t.BillingDay != day {
 		if exists {
 			im.report(api.ImportBillingDayChanged, t.Name, "", fromTo(strconv.Itoa(day), strconv.Itoa(*t.BillingDay)))
 		}
@@ -124,16 +120,5 @@ func (im *importer) importBilling(t api.TenantRecord, ids []uint64, stored billi
 			return err
 		}
 	}
-	if slices.Equal(withQuotas(stored.quotas, t.Quotas), stored.quotas) {
-		return nil
-	}
-	if exists {
-		im.report(api.ImportQuotasChanged, t.Name, "", "")
-	}
-	for _, limit := range slices.Sorted(maps.Keys(t.Quotas)) {
-		if !im.hasBilledLimit(limit) { // the routes may be restored after the tenants
-			im.warn("own quotas for %q have no effect, because no such monthly limit counts by tenant alone", limit)
-		}
-	}
-	return im.setQuotas(t.Name, ids, t.Quotas)
+	return im.importQuotas(t, ids, old)
 }

@@ -29,6 +29,8 @@ type replica struct {
 	now   time.Time
 	table *routetable.Table
 
+	tooOld error // what CheckUpgraded returns
+
 	peers map[string]*replica // by the name of the node; nil if it is unreachable
 }
 
@@ -58,8 +60,9 @@ func (r *replica) open() {
 	r.t.Helper()
 	r.Store = tenants.New(tenants.Config{
 		Now: func() time.Time { return r.now }, Log: zerolog.Nop(),
-		Tables:      func() []*routetable.Table { return []*routetable.Table{r.table} },
-		HasCaughtUp: func() bool { return true },
+		Tables:        func() []*routetable.Table { return []*routetable.Table{r.table} },
+		HasCaughtUp:   func() bool { return true },
+		CheckUpgraded: func(string) error { return r.tooOld },
 	})
 	r.ConfirmWith(confirm.Mesh{Node: "self", Region: "eu", Members: func() (all []confirm.Member) {
 		for name := range r.peers {

@@ -41,7 +41,13 @@ func (r *replica) checkSample() {
 	r.wantKey("removed", "unknown")
 	model := newReplica(r.t)
 	model.fillSample()
-	if got, want := r.export(), model.export(); !reflect.DeepEqual(got, want) {
+	got, want := r.export(), model.export()
+	for _, page := range slices.Concat(got, want) {
+		for i := range page.Tenants {
+			page.Tenants[i].PlanChanged = time.Time{} // the samples' plans have no dates
+		}
+	}
+	if !reflect.DeepEqual(got, want) {
 		r.t.Errorf("got the export %+v, want %+v", got, want)
 	}
 }

@@ -22,7 +22,7 @@ const (
 	// maxKeysPerTenant lets a tenant fit into a response, and its removal into the tombstones.
 	maxKeysPerTenant = 100
 
-	maxEntries = 9*maxTenants + maxKeys
+	maxEntries = 9*maxTenants + maxKeys + maxHistory
 	maxEntry   = routetable.MaxName + 32 // bytes of an entry's key
 	maxContent = 4096                    // bytes; a key with the most scopes takes about half of it
 	maxBytes   = 512 * maxEntries        // few entries are large
@@ -135,7 +135,7 @@ func (s *Store) Find(name string) *routetable.CompiledTenant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a := s.index.find(name); a != nil {
-		return a.tenant.CompiledTenant
+		return s.index.tenantNow(a).CompiledTenant
 	}
 	return nil
 }

@@ -152,8 +152,9 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"POST /v1/accept-loss":                {{"/v1/accept-loss", `{}`}},
 		"POST /v1/tenants/{name}/usage/extra": {{"/v1/tenants/stored/usage/extra", `{"limit": "none", "amount": 1}`}},
 
-		"GET /v1/tenants": plain, "GET /v1/tenant-export": plain,
+		"GET /v1/tenants": plain, "GET /v1/tenant-export": plain, "GET /v1/tenant-history": plain,
 		"GET /v1/tenants/{name}":              {{target: "/v1/tenants/stored"}},
+		"GET /v1/tenants/{name}/history":      {{target: "/v1/tenants/stored/history"}},
 		"GET /v1/tenants/{name}/usage":        {{target: "/v1/tenants/stored/usage"}},
 		"POST /v1/tenant-import":              {{body: `{"tenants": [{"name": "stored", "plan": "pro", "keys": [{"sha256": "NEVER_importedkey"}]}]}`}},
 		"POST /v1/tenants/{name}":             {{"/v1/tenants/stored", `{"plan": "pro"}`}},

@@ -37,6 +37,15 @@ type (
 		RegionsChanged string `json:"regions_changed"`
 
 		Quotas map[string]api.OwnQuota `json:"quotas"`
+
+		Pending       []json.RawMessage `json:"pending"`
+		PlanChanged   string            `json:"plan_changed"`
+		QuotasChanged string            `json:"quotas_changed"`
+	}
+	jsonPending struct {
+		From   string                   `json:"from"`
+		Plan   string                   `json:"plan"`
+		Quotas *map[string]api.OwnQuota `json:"quotas"`
 	}
 	jsonKey struct {
 		Name    string `json:"name"`
@@ -127,6 +136,14 @@ func (f *File) addJSONTenant(at place, in jsonTenant, times *timeReader) {
 	f.check(at, "cell_changed", err)
 	t.RegionsChanged, err = times.read(in.RegionsChanged)
 	f.check(at, "regions_changed", err)
+	t.PlanChanged, err = times.read(in.PlanChanged)
+	f.check(at, "plan_changed", err)
+	t.QuotasChanged, err = times.read(in.QuotasChanged)
+	f.check(at, "quotas_changed", err)
+	for i, raw := range in.Pending {
+		at.within = fmt.Sprintf("pending[%d].", i)
+		t.Pending = append(t.Pending, f.readJSONPending(at, raw, times))
+	}
 	for i, rawKey := range in.Keys {
 		at.within = fmt.Sprintf("keys[%d].", i)
 		t.Keys = append(t.Keys, f.readJSONKey(at, rawKey, times))
@@ -135,6 +152,18 @@ func (f *File) addJSONTenant(at place, in jsonTenant, times *timeReader) {
 	if in.Name != "" {
 		f.Tenants = append(f.Tenants, t)
 	}
+}
+
+// readJSONPending leaves the checks of the values to the node.
+func (f *File) readJSONPending(at place, raw json.RawMessage, times *timeReader) api.PendingChange {
+	var in jsonPending
+	if err := decodeKnownFields(raw, &in); err != nil {
+		f.reject(at, err.Error())
+		return api.PendingChange{}
+	}
+	from, err := times.read(in.From)
+	f.check(at, "from", err)
+	return api.PendingChange{From: from, Plan: in.Plan, Quotas: in.Quotas}
 }
 
 func (f *File) readJSONKey(at place, raw json.RawMessage, times *timeReader) (key api.TenantKeyRecord) {
