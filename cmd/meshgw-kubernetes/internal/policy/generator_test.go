@@ -97,7 +97,7 @@ func routeSchema() object {
 		"auth": object{
 			"type": "array", "description": "one of them must accept the request; none = no authentication",
 			"items": object{"type": "object", "minProperties": 1, "maxProperties": 1, "properties": object{
-				"jwt": jwt, "api_key": d.without("APIKey"), "forward": forward, "mtls": object{"type": "object", "description": "a client certificate: mtls: {}"},
+				"jwt": jwt, "api_key": d.without("APIKey", "scopes"), "forward": forward, "mtls": object{"type": "object", "description": "a client certificate: mtls: {}"},
 				"login": withClient("Login"), "introspect": withClient("Introspect", "secret"),
 				"basic": object{"type": "object", "required": []any{"secret"}, "properties": object{"secret": reference(nil)}, "description": "the users of a Secret: its key auth has lines of USER:HASH, as htpasswd -B writes them"},
 			}},

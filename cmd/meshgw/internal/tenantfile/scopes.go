@@ -69,7 +69,7 @@ func (r *csvReader) restrictionTest(header string) func(cell string) bool {
 	}
 	switch {
 	case restrictingFlag.MatchString(header):
-		return func(cell string) bool { return !isFlag(cell, false) }
+		return func(cell string) bool { return cell != "" && !isFlag(cell, false) }
 	case permittingFlag.MatchString(header):
 		return func(cell string) bool { return !isFlag(cell, true) }
 	case rightsHeader.MatchString(header):
