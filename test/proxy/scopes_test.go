@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/meshgw/meshgw/dataplane"
-	"github.com/meshgw/meshgw/dataplane/credentials"
+	keys "github.com/meshgw/meshgw/dataplane/credentials"
 	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -19,8 +19,8 @@ func (s oneStoredKey) ByAPIKey([32]byte) *live.Tenant { return s.tenant }
 func (s oneStoredKey) ByName(string) *live.Tenant     { return s.tenant }
 func (oneStoredKey) IsRevoked([32]byte) bool          { return false }
 
-func (s oneStoredKey) LabelOf([32]byte) credentials.KeyLabel {
-	return credentials.KeyLabel{Tenant: s.tenant.Name, Scopes: s.scopes}
+func (s oneStoredKey) LabelOf([32]byte) keys.KeyLabel {
+	return keys.KeyLabel{Tenant: s.tenant.Name, Scopes: s.scopes}
 }
 
 func TestARequestWithAStoredKeyDoesNotAllocate(t *testing.T) {
