@@ -17,7 +17,7 @@ func TestTheScopesOfARouteAreChecked(t *testing.T) {
 func TestAWiderListOfScopesBelowARouteNeedsAnExemption(t *testing.T) {
 	expectFinding(t, `
 routes:
-  - {name: write, match: {path_prefix: /orders}, plans: pro, auth: {api_key: {scopes: write}}, respond: {status: 200}}
-  - {name: read, match: {path: /orders/all}, plans: pro, auth: {api_key: {scopes: [read, write]}}, respond: {status: 200}}
+  - {name: write, match: {path_prefix: /orders}, plans: pro, auth: {api_key: {scopes: write}}, upstream: "http://orders.test"}
+  - {name: read, match: {path: /orders/all}, plans: pro, auth: {api_key: {scopes: [read, write]}}, upstream: "http://orders.test"}
 `, "exempt_from")
 }
