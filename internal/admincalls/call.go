@@ -38,7 +38,17 @@ type Call struct {
 	// Audit says what the audit log records. A GET call needs it only if it reveals secrets or exports data.
 	Audit *Audit
 
+	// Large says that a request can need many megabytes, so the requests of this call run one at a time. A request has
+	// its turn until the response is encoded, or until a result that is a Releaser is released.
+	Large bool
+
 	Handle Handler
+}
+
+// A Releaser is a result that holds memory or files while it writes the response. The router releases it afterwards.
+type Releaser interface {
+	http.Handler
+	Release()
 }
 
 // Statuses explains the statuses other than 200 that are specific to a call.

@@ -33,6 +33,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 				409: ambiguous,
 			},
 			Audit:  &admincalls.Audit{When: showsSecrets},
+			Large:  true,
 			Handle: s.document,
 		},
 		{
@@ -42,6 +43,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 				"objects, in `owners`. Applying the response restores both.",
 			Result: routetable.Spec{},
 			Audit:  admincalls.NamesNothing(),
+			Large:  true,
 			Handle: s.backup,
 		},
 		{

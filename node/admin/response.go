@@ -23,13 +23,21 @@ func writeError(w http.ResponseWriter, err error) {
 }
 
 func writeBody(w http.ResponseWriter, status int, media string, v any) {
+	writeEncoded(w, status, media, encodeBody(v))
+}
+
+func encodeBody(v any) []byte {
 	body, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		panic(err) // cannot happen with the types of package api
 	}
+	return append(body, '\n')
+}
+
+func writeEncoded(w http.ResponseWriter, status int, media string, body []byte) {
 	w.Header().Set("Content-Type", media)
 	w.WriteHeader(status)
-	_, _ = w.Write(append(body, '\n')) // an error means that the client has disconnected
+	_, _ = w.Write(body) // an error means that the client has disconnected
 }
 
 // notFound responds to requests that match no other pattern: with 405 if the path exists

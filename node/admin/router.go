@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/http"
 	"strings"
+	"sync"
 
 	"github.com/rs/zerolog"
 
@@ -23,7 +24,7 @@ func newRouter(calls []admincalls.Call, node Node, log zerolog.Logger) *router {
 	unknown := admincalls.Call{Pattern: unknownCall, Handle: raw(notFound(m.mux))}
 	m.mux.Handle("/", &callHandler{call: unknown, audit: &m.audit})
 	for _, call := range calls {
-		m.mux.Handle(call.Pattern, &callHandler{call: call, node: node, audit: &m.audit})
+		m.mux.Handle(call.Pattern, &callHandler{call: call, node: node, audit: &m.audit, turns: newTurns()})
 	}
 	return m
 }
@@ -82,45 +83,73 @@ type callHandler struct {
 	call  admincalls.Call
 	node  Node // nil for unknownCall
 	audit *auditor
+	turns *turns // used if the call is large
 }
 
 // ServeHTTP implements http.Handler.
 func (h *callHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	query, queryErr := h.call.ParseQuery(r.URL.RawQuery)
 	asked := &request{Request: r, Writer: w, Caller: callerOf(r), Query: query, DryRun: query.Bool("dry_run")}
-	result, err := h.handle(asked, queryErr)
+	err := h.admit(asked, queryErr)
+	endTurn := func() {}
+	if err == nil && h.call.Large {
+		if err = h.turns.take(r.Context()); err == nil {
+			endTurn = sync.OnceFunc(h.turns.end)
+		}
+	}
+	defer endTurn()
+	var result any
+	if err == nil {
+		result, err = h.call.Handle(asked)
+	}
 	if err != nil {
 		result = nil
 	}
 	if h.call.Audit != nil || !isRead(r) {
 		w = &announcingWriter{w, func(status int) { h.audit.record(h.call, asked, result, status) }}
 	}
+	respond(w, r, result, err, endTurn)
+}
+
+// respond sends a result or an error. It calls endTurn as early as possible, so that a slow client delays no other.
+func respond(w http.ResponseWriter, r *http.Request, result any, err error, endTurn func()) {
 	if err != nil {
+		endTurn()
 		writeError(w, err)
-	} else if writer, ok := result.(http.Handler); ok {
-		writer.ServeHTTP(w, r)
-	} else {
-		writeBody(w, http.StatusOK, "application/json", result)
+		return
+	}
+	switch result := result.(type) {
+	case admincalls.Releaser:
+		defer result.Release()
+		result.ServeHTTP(w, r)
+	case http.Handler:
+		endTurn()
+		result.ServeHTTP(w, r)
+	default:
+		body := encodeBody(result)
+		endTurn()
+		writeEncoded(w, http.StatusOK, "application/json", body)
 	}
 }
 
-// handle returns the result of a request. queryErr is the error of its query, which other errors precede.
-func (h *callHandler) handle(asked *request, queryErr error) (any, error) {
+// admit prepares a request for its handler, or refuses it. queryErr is the error of its query, which other errors
+// precede.
+func (h *callHandler) admit(asked *request, queryErr error) error {
 	r := asked.Request
 	if p := refusalOf(r); p != nil {
-		return nil, p
+		return p
 	}
 	if h.call.Pattern == unknownCall {
-		return h.call.Handle(asked)
+		return nil
 	}
 	if err := h.node.AwaitDataState(r.Context(), neededState(h.call, r)); err != nil {
-		return nil, err
+		return err
 	}
 	if err := checkContentType(r); err != nil {
-		return nil, err
+		return err
 	}
 	if queryErr != nil {
-		return nil, queryErr
+		return queryErr
 	}
 	asked.Decode = func(into any) error {
 		doc, err := body(asked)
@@ -137,5 +166,5 @@ func (h *callHandler) handle(asked *request, queryErr error) (any, error) {
 		}
 		return decodeStrict(doc, into)
 	}
-	return h.call.Handle(asked)
+	return nil
 }

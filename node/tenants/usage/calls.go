@@ -65,6 +65,7 @@ func (a Admin) tenantCalls() []admincalls.Call {
 			Query:    admincalls.Strict,
 			Result:   api.TenantUsagePage{},
 			Statuses: admincalls.Statuses{404: "The mesh does not keep the counts of that month."},
+			Large:    true,
 			Handle:   a.listTenantUsage,
 		},
 		{

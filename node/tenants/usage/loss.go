@@ -34,6 +34,7 @@ func (a Admin) lossCalls() []admincalls.Call {
 		Body:  api.LossRequest{}, Result: api.AcceptedLoss{},
 		Statuses: admincalls.Statuses{404: "The mesh does not keep that month.", 507: admincalls.DiskFull},
 		Audit:    admincalls.NamesAll(lossObjects),
+		Large:    true, // it can rewrite a closed month
 		Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.LossRequest) (api.AcceptedLoss, error) {
 			accept := a.acceptFiles
 			if ask.Month != "" {
