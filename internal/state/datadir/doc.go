@@ -20,6 +20,7 @@
 //   - headings.snapshot, headings/N.snapshot: what the ledger's counts mean, 1,024 headings in each file
 //   - statements/YYYY-MM.snapshot: the statements of a month that the ledger has dropped
 //   - statements.snapshot: those of all such months, from a restore until the next start
+//   - statement-indexes/*: a copy of each such month in the order of its tenants, which is built again if it is lost
 //   - node-limits.snapshot: the usage of all such limits with scope node
 //   - endpoint-sets.snapshot, secrets.snapshot: endpoint sets, and encrypted secrets
 //   - tenants.snapshot, tenants/N.snapshot: the stored tenants and the hashes of their keys, 512 entries in

@@ -1,7 +1,7 @@
 // Package archive keeps the statements of the months that the ledger has dropped, in one file for each month.
 //
 // Each node closes a month by itself. Peers compare the hashes of their files, and merge the files that differ. A file
-// is read only on demand. Read archive.go first. record.go has the format.
+// is read only on demand. Read archive.go first. record.go has the format, and indexes.go reads a few tenants.
 package archive
 
 import (
@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/internal/state/datadir"
 	"github.com/meshgw/meshgw/internal/state/saved"
 	"github.com/meshgw/meshgw/quota/billing"
@@ -46,6 +47,7 @@ type Archive struct {
 	dir      *datadir.Dir // nil until Open is called
 
 	writeMu sync.Mutex // held while a month is merged and written, or deleted
+	indexes indexes
 
 	mu      sync.Mutex // guards the rest
 	hashes  map[billing.Month]uint64
@@ -57,6 +59,7 @@ func New(wallTime func() time.Time) *Archive {
 	return &Archive{
 		wallTime: wallTime,
 		began:    time.Now(),
+		indexes:  indexes{wanted: make(chan struct{}, 1)},
 		hashes:   map[billing.Month]uint64{},
 		unsaved:  map[billing.Month][]byte{},
 	}
@@ -157,7 +160,14 @@ func (a *Archive) Add(sheet *statement.Sheet) error {
 	if own != nil {
 		sheet.Merge(own)
 	}
-	return a.store(newRecord(sheet))
+	r := newRecord(sheet)
+	a.indexes.mu.Lock() // first, so that Run does not decode the sheet again
+	defer a.indexes.mu.Unlock()
+	if err := a.store(r); err != nil {
+		return err
+	}
+	a.saveIndex(sheet, r.hash)
+	return nil
 }
 
 // store replaces the file of a month. The caller holds writeMu.
@@ -178,6 +188,7 @@ func (a *Archive) store(r record) error {
 	if a.dir == nil {
 		a.unsaved[r.month] = file
 	}
+	loop.Wake(a.indexes.wanted)
 	return nil
 }
 
@@ -203,6 +214,7 @@ func (a *Archive) Expire() {
 		delete(a.hashes, month)
 		a.mu.Unlock()
 		a.dir.Remove(fileOf(month))
+		loop.Wake(a.indexes.wanted)
 	}
 }
 
@@ -245,7 +257,7 @@ func (a *Archive) Changes(int) (data []byte, oversized bool) { return nil, false
 // Merge implements gossip.State.
 func (a *Archive) Merge(data []byte) error { return a.merge(data, a.Oldest()) }
 
-// Restore merges a result of Snapshot, whatever the clock says.
+// Restore merges a result of OpenSnapshot, whatever the clock says.
 func (a *Archive) Restore(data []byte) error { return a.merge(data, 0) }
 
 func (a *Archive) merge(data []byte, oldest billing.Month) error {
