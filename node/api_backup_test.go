@@ -195,16 +195,21 @@ func TestAStateThatNoNodeCanLoadIsNeitherSavedNorRestored(t *testing.T) {
 		Keys:       noGossipKey{},
 		Describe:   func() backup.Header { return backup.Header{} },
 		Unreadable: func() []string { return nil },
-		Load:       LoadSnapshot,
+		Check:      checkSnapshot,
 	}
-	if _, err := source.Save(); err == nil || !strings.Contains(err.Error(), "state tenants") {
+	if _, err := source.Take(); err == nil || !strings.Contains(err.Error(), "state tenants") {
 		t.Errorf("save: got %v", err)
 	}
 
-	source.Load = func(string, []byte) error { return nil } // as in release 0.8.0
-	file, err := source.Save()
+	source.Check = func(string, []byte) error { return nil } // as in release 0.8.0
+	taken, err := source.Take()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file bytes.Buffer
+	err = taken.Write(&file)
 	dir := filepath.Join(t.TempDir(), "data")
-	_, err = parseBackup(t, file, err).Restore(backup.Target{Dir: dir, Load: LoadSnapshot})
+	_, err = parseBackup(t, file.Bytes(), err).Restore(backup.Target{Dir: dir, Load: LoadSnapshot})
 	if err == nil || !strings.Contains(err.Error(), "state tenants") {
 		t.Errorf("restore: got %v", err)
 	}
@@ -215,8 +220,7 @@ func TestAStateThatNoNodeCanLoadIsNeitherSavedNorRestored(t *testing.T) {
 
 type noGossipKey struct{}
 
-func (noGossipKey) PrimaryKey() string      { return "" }
-func (noGossipKey) Seal(data []byte) []byte { return data }
+func (noGossipKey) Sealer() func(dst, data []byte) []byte { return nil }
 
 func TestTheTimeOfTheLastBackupOutlastsARestart(t *testing.T) {
 	t.Parallel()

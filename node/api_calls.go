@@ -65,7 +65,7 @@ func (n *Node) backupPart() part.Part {
 		Describe: func() backup.Header {
 			return backup.Describe(&n.self.Node, n.record.ID().String(), n.members, n.automatic.Automatic != nil)
 		},
-		Load:       LoadSnapshot,
+		Check:      checkSnapshot,
 		Unreadable: func() []string { return append(n.self.Dir.UnrecoveredFiles(), n.states.Locked()...) },
 		Last:       n.lastBackup,
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/meshgw/meshgw/node/routes/meshroutes"
 	"github.com/meshgw/meshgw/node/secrets"
 	"github.com/meshgw/meshgw/node/tenants"
+	"github.com/meshgw/meshgw/quota/ledger"
 	"github.com/meshgw/meshgw/routetable/replica"
 )
 
@@ -32,11 +33,11 @@ var emptyRows = map[string]func(node string) saved.Row{
 	},
 	limits.StateName: func(string) saved.Row {
 		state := limits.NewEmptyState(time.Now)
-		return saved.Row{State: state, File: state.File()}
+		return saved.Row{State: state, File: state.File(), Check: state.CheckSnapshot}
 	},
 	books.LedgerState: func(string) saved.Row {
 		counts := books.New(time.Now)
-		return saved.Row{State: counts, File: counts.File()}
+		return saved.Row{State: counts, File: counts.File(), Check: ledger.Check}
 	},
 	books.HeadingsState:   func(string) saved.Row { return books.New(time.Now).HeadingsRow() },
 	books.StatementsState: func(string) saved.Row { return books.New(time.Now).StatementsRow() },
@@ -55,11 +56,12 @@ var emptyRows = map[string]func(node string) saved.Row{
 	},
 	tenants.StateName: func(string) saved.Row {
 		store := tenants.New(tenants.Config{Now: time.Now})
-		return saved.Row{State: store, File: store.File, Snapshot: store.BackupSnapshot}
+		check := store.Values().CheckSnapshot
+		return saved.Row{State: store, File: store.File, Snapshot: store.BackupSnapshot, Check: check}
 	},
 	certificates.StateName: func(string) saved.Row {
 		store, file := certificates.NewEmptyStore()
-		return saved.Row{State: store, File: file}
+		return saved.Row{State: store, File: file, Check: store.CheckSnapshot}
 	},
 	audit.StateName: func(string) saved.Row { return audit.NewReplica(time.Now).Row() },
 	"cache-purges":  func(string) saved.Row { return cache.EmptyRow(time.Now) },
@@ -71,11 +73,24 @@ var emptyRows = map[string]func(node string) saved.Row{
 }
 
 // LoadSnapshot loads the snapshot of a replicated state into an empty replica, with the decoder that a starting node
-// uses, and then discards the replica. It is the check of the states in a backup.
+// uses, and then discards the replica. It checks the states of a backup before they are restored.
 func LoadSnapshot(state string, snapshot []byte) error {
 	newRow, ok := emptyRows[state]
 	if !ok {
 		return saved.ErrUnknown
 	}
 	return newRow("").Load(snapshot)
+}
+
+// checkSnapshot is LoadSnapshot for a node that saves a backup, and has no room for a second copy of a large state.
+func checkSnapshot(state string, snapshot []byte) error {
+	newRow, ok := emptyRows[state]
+	if !ok {
+		return saved.ErrUnknown
+	}
+	row := newRow("")
+	if row.Check != nil {
+		return row.Check(snapshot)
+	}
+	return row.Load(snapshot)
 }

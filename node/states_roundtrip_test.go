@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -141,11 +142,15 @@ func (g generator) checkRoundTrip(t *rapid.T, row saved.Row) {
 	if !bytes.Equal(fetched.State.Digest(), row.State.Digest()) {
 		t.Fatal("a new node has another digest")
 	}
-	if row.File == nil && row.Snapshot == nil {
+	if row.File == nil && row.Snapshot == nil && row.OpenSnapshot == nil {
 		return
 	}
 	restored := g.empty(reader)
-	if err := restored.Load(row.TakeSnapshot().Data); err != nil {
+	snapshot := snapshotOf(t, row)
+	if restored.Check != nil {
+		mustSucceed(t, restored.Check(snapshot))
+	}
+	if err := restored.Load(snapshot); err != nil {
 		t.Fatalf("load the snapshot: %v", err)
 	}
 	if !bytes.Equal(restored.State.Digest(), row.State.Digest()) {
@@ -500,4 +505,21 @@ func joinMachine(t *testing.T, n *Node, name string) {
 	if _, err := enroll.Redeem(t.Context(), enroll.DialTCP, token, name, id); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// snapshotOf returns what a backup has of a state.
+func snapshotOf(t *rapid.T, row saved.Row) (data []byte) {
+	t.Helper()
+	if row.OpenSnapshot == nil {
+		return row.TakeSnapshot().Data
+	}
+	stream, err := row.OpenSnapshot()
+	mustSucceed(t, err)
+	defer stream.Close()
+	for _, part := range stream.Parts {
+		content, err := io.ReadAll(part)
+		mustSucceed(t, err)
+		data = append(data, content...)
+	}
+	return data
 }

@@ -69,7 +69,7 @@ func requestedWait(r *http.Request) time.Duration {
 		return admincalls.MaxWait
 	}
 	if strings.HasSuffix(r.URL.Path, "/v1/backup") {
-		return admincalls.MaxWait // the node checks all its data first, including 13 months of statements
+		return admincalls.MaxWait // the node checks all its data first, and may be saving another backup
 	}
 	query := r.URL.Query()
 	asked := api.PurgeRequest{Wait: query.Get("wait"), Timeout: query.Get("timeout")}

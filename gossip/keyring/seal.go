@@ -27,8 +27,11 @@ func (missingKeyError) Error() string {
 func (missingKeyError) MissingKey() {}
 
 // Seal encrypts the content of a file.
-func Seal(key, data []byte) []byte {
-	return fileCipher(key).Seal(append([]byte(header), stream.KeyID(key)...), nil, data, nil)
+func Seal(key, data []byte) []byte { return AppendSealed(nil, key, data) }
+
+// AppendSealed appends the result of Seal to dst, which must not overlap data.
+func AppendSealed(dst, key, data []byte) []byte {
+	return fileCipher(key).Seal(append(append(dst, header...), stream.KeyID(key)...), nil, data, nil)
 }
 
 // Open decrypts a file that was sealed with one of the keys. It returns a file that is not sealed unchanged.

@@ -63,7 +63,7 @@ func NewReplica(now func() time.Time) *Replica {
 
 // Row returns the replica's row in the table of states.
 func (r *Replica) Row() saved.Row {
-	return saved.Row{Name: StateName, State: r, File: r.file, Backup: saved.BackedUp}
+	return saved.Row{Name: StateName, State: r, File: r.file, Backup: saved.BackedUp, Check: r.entries.CheckSnapshot}
 }
 
 // Digest implements gossip.State.

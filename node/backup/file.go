@@ -1,7 +1,8 @@
 // Package backup saves the replicated states of a mesh in one file, and founds a new mesh from that file.
 //
-// Read file.go first, which has the format. source.go makes a backup at a running node, replace.go writes it to disk,
-// read.go reads it, and restore.go turns it into a data directory. lastsave.go has the time of a node's last backup.
+// Read file.go first, which has the format. source.go takes a backup at a running node, write.go encodes it, and
+// download.go sends it. replace.go writes it to disk, read.go reads it, and restore.go turns it into a data directory.
+// lastsave.go has the time of a node's last backup.
 package backup
 
 import (
@@ -16,7 +17,6 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/gossip/keyring"
-	"github.com/meshgw/meshgw/node/migrate"
 )
 
 // A backup has four parts:
@@ -28,9 +28,16 @@ import (
 //
 // The body repeats the list of states, because only the body is authenticated. It is not compressed, because its size
 // would then reveal secrets to a caller who can write other entries.
+//
+// A body of more than partSize bytes is sealed in parts, so that a node need not have all of it in memory. Each later
+// part begins with the authentication tag of the previous part, which fixes their order. The list shows if parts are
+// missing at the end.
 const (
 	magic  = "meshgw backup "
 	format = 1
+
+	partSize = 4 << 20 // the seals of the largest backup fit into maxFrame
+	linkSize = 16      // the tag, with which a sealed part ends
 )
 
 // Header describes a backup.
@@ -46,6 +53,9 @@ type Header struct {
 
 	// Migration is the number of the last migration that the saving node knew. It is zero up to 0.9.0.
 	Migration int `json:"migration,omitempty"`
+
+	// PartBytes is the size of each sealed part but the last. It is zero if the body is not divided.
+	PartBytes int `json:"part_bytes,omitempty"`
 }
 
 // State describes the snapshot of one replicated state.
@@ -67,35 +77,6 @@ type Backup struct {
 type snapshot struct {
 	State
 	data []byte
-}
-
-// encode returns the content of a backup file. It fills in the header's format, migration, key and states.
-func encode(header Header, snapshots []snapshot, keys Keyring) ([]byte, error) {
-	parts := [][]byte{nil} // the first part is the list of states
-	for _, s := range snapshots {
-		s.Bytes = len(s.data)
-		header.States = append(header.States, s.State)
-		parts = append(parts, s.data)
-	}
-	list, err := json.Marshal(header.States)
-	if err != nil {
-		return nil, err
-	}
-	parts[0] = append(list, '\n')
-	body := keys.Seal(slices.Concat(parts...))
-
-	header.Format = format
-	header.Migration = migrate.Latest()
-	header.Key = keyring.Fingerprint(body) // the primary key can change at any moment, so ask the body
-	header.Created = header.Created.UTC().Truncate(time.Second)
-	line, err := json.Marshal(header)
-	if err != nil {
-		return nil, err
-	}
-	file := fmt.Appendf(nil, "%s%d\n%s\n", magic, format, line)
-	file = append(slices.Grow(file, len(body)+sha256.Size), body...)
-	sum := sha256.Sum256(file)
-	return append(file, sum[:]...), nil
 }
 
 var (
@@ -169,7 +150,7 @@ var stateFile = regexp.MustCompile(`^[a-z0-9-]+\.snapshot$`)
 
 // open decrypts the body with one of the keys, and returns its snapshots.
 func (b *Backup) open(keys [][]byte) ([]snapshot, error) {
-	body, err := keyring.Open(keys, b.body)
+	body, err := b.unseal(keys)
 	if _, ok := errors.AsType[missingKey](err); ok {
 		return nil, fmt.Errorf(
 			"the backup is encrypted with the gossip key %s: use --keyring with the keyring that the mesh had on %s",
@@ -196,6 +177,31 @@ func (b *Backup) open(keys [][]byte) ([]snapshot, error) {
 		data = data[s.Bytes:]
 	}
 	return snapshots, nil
+}
+
+// unseal decrypts the body.
+func (b *Backup) unseal(keys [][]byte) ([]byte, error) {
+	if b.PartBytes <= 0 {
+		return keyring.Open(keys, b.body)
+	}
+	body := make([]byte, 0, len(b.body))
+	var link []byte
+	for sealed := range slices.Chunk(b.body, b.PartBytes) {
+		if b.Key == "" || !keyring.SameKey(sealed, b.body) { // Open would accept a part that is not sealed
+			return nil, errContent
+		}
+		part, err := keyring.Open(keys, sealed)
+		if err != nil {
+			return nil, err
+		}
+		data, isNext := bytes.CutPrefix(part, link)
+		if !isNext {
+			return nil, errContent
+		}
+		body = append(body, data...)
+		link = sealed[len(sealed)-linkSize:]
+	}
+	return body, nil
 }
 
 // missingKey is the error of keyring.Open if the key is not in the keyring.

@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
@@ -18,8 +16,8 @@ const mediaType = "application/octet-stream"
 
 // Keyring encrypts a backup. gossip.Mesh implements it.
 type Keyring interface {
-	PrimaryKey() string      // returns "" if there is no gossip key
-	Seal(data []byte) []byte // returns data if there is no gossip key
+	// Sealer returns a function that appends encrypted data to dst, or nil if there is no gossip key.
+	Sealer() func(dst, data []byte) []byte
 }
 
 // A Loader loads the snapshot of a state into an empty replica, with the decoder that a starting node uses. It returns
@@ -33,14 +31,12 @@ type Source struct {
 
 	// Describe returns the header of a new backup, without its format, key and states.
 	Describe func() Header
-	// Load loads the snapshot of a state into an empty replica, as a starting node would.
-	Load Loader
+	// Check returns an error if a starting node could not load the snapshot of a state.
+	Check Loader
 	// Unreadable returns the files of the data directory that are damaged and unrecovered, or whose key is missing.
 	Unreadable func() []string
 	// Last is told of each backup that a client has received.
 	Last *LastSave
-
-	mu sync.Mutex // held while a backup is made, which needs several copies of the states in memory
 }
 
 // Calls returns the admin call that saves a backup.
@@ -53,6 +49,7 @@ func (s *Source) Calls() []admincalls.Call {
 		About: "Download a backup of the mesh, for `meshgw backup restore`. " +
 			"If the node has a gossip key, the backup is encrypted with that key.",
 		Query:  admincalls.Strict,
+		Large:  true,
 		Result: "", Media: mediaType,
 		Statuses: admincalls.Statuses{
 			409: "The node could not load a file of its data directory, for example because a gossip key is missing.",
@@ -64,53 +61,61 @@ func (s *Source) Calls() []admincalls.Call {
 }
 
 func (s *Source) handle(*admincalls.Request) (any, error) {
-	file, err := s.Save()
+	taken, err := s.Take()
 	if err != nil {
 		return nil, err
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", mediaType)
-		w.Header().Set("Content-Length", strconv.Itoa(len(file)))
-		w.Header().Set("Cache-Control", "no-store")
-		if _, err := w.Write(file); err == nil { // the client notices an incomplete response
-			s.Last.record()
-		}
-	}), nil
+	return download{taken, s.Last}, nil
 }
 
-// Save returns the content of a backup file. It fails if a state lacks entries or could not be restored, because that
+// Take takes the snapshots for a backup. It fails if a state lacks entries or could not be restored, because that
 // backup could replace a good one. The caller has checked that the node is complete.
-func (s *Source) Save() ([]byte, error) {
-	rows, err := s.States.BackedUp()
-	if err != nil {
+func (s *Source) Take() (*Taken, error) {
+	taken := &Taken{seal: s.Keys.Sealer()}
+	if err := s.fill(taken); err != nil {
+		taken.Close()
 		return nil, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	return taken, nil
+}
+
+func (s *Source) fill(taken *Taken) error {
+	rows, err := s.States.BackedUp()
+	if err != nil {
+		return err
+	}
 	header := s.Describe()
 	unreadable := s.Unreadable()
-	var snapshots []snapshot
 	var omitted []string
 	for _, row := range rows {
-		if row.Encrypted && s.Keys.PrimaryKey() == "" {
+		if row.Encrypted && taken.seal == nil {
 			omitted = append(omitted, row.Name)
 			continue
 		}
 		if i := slices.IndexFunc(unreadable, row.HasFile); i >= 0 {
-			return nil, lostProblem(unreadable[i], row.Name)
+			return lostProblem(unreadable[i], row.Name)
 		}
-		taken := row.TakeSnapshot()
-		if err := s.Load(row.Name, taken.Data); err != nil {
-			return nil, fmt.Errorf("no backup was made, because a node could not load its state %s: %w", row.Name, err)
+		stream, count, err := s.snapshotOf(row)
+		if err != nil {
+			return fmt.Errorf("no backup was made, because a node could not load its state %s: %w", row.Name, err)
 		}
-		state := State{Name: row.Name, File: taken.File, Count: taken.Count, Encrypted: row.Encrypted}
-		snapshots = append(snapshots, snapshot{State: state, data: taken.Data})
+		taken.add(State{Name: row.Name, Count: count, Encrypted: row.Encrypted}, stream)
 	}
 	if len(omitted) > 0 {
 		const warning = "the node has no keyring, so the backup is not encrypted and lacks these states: "
 		header.Warnings = append(header.Warnings, warning+strings.Join(omitted, ", "))
 	}
-	return encode(header, snapshots, s.Keys)
+	return taken.finish(header)
+}
+
+// snapshotOf returns the checked snapshot of a state.
+func (s *Source) snapshotOf(row saved.Row) (stream saved.Stream, count *int, err error) {
+	if row.OpenSnapshot != nil {
+		stream, err = row.OpenSnapshot()
+		return stream, nil, err
+	}
+	inMemory := row.TakeSnapshot()
+	return inMemory.Stream(), inMemory.Count, s.Check(row.Name, inMemory.Data)
 }
 
 func lostProblem(file, state string) error {

@@ -17,6 +17,17 @@ func (l *Ledger) Merge(now Now, data []byte) error { return l.merge(now, data, t
 // Restore is like Merge for a snapshot or a delta that was stored, whose heartbeats are therefore of unknown age.
 func (l *Ledger) Restore(now Now, data []byte) error { return l.merge(now, data, false) }
 
+// Check returns the error that Restore would return, without the memory of a ledger.
+func Check(data []byte) error {
+	var unused Ledger // only the steps would use it
+	for f, err := range protofields.All(data) {
+		if _, ok := unused.readField(Now{}, f, false); err != nil || !ok {
+			return errMalformed
+		}
+	}
+	return nil
+}
+
 func (l *Ledger) merge(now Now, data []byte, isCurrent bool) error {
 	var steps []func()
 	for f, err := range protofields.All(data) {

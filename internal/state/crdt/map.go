@@ -265,6 +265,9 @@ func (m *Map) Snapshot() (data []byte) {
 		data = appendGroups(data, []byte{1})
 	}
 	m.mu.Unlock()
+	size := 0 // a slice that grows step by step would leave four times its size as garbage
+	m.each(func(key string, e entry) { size += len(key) + len(e.value) + recordOverhead })
+	data = slices.Grow(data, size)
 	m.each(func(key string, e entry) { data = appendRecord(data, e.record(key)) })
 	return data
 }

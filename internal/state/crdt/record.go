@@ -33,6 +33,9 @@ const (
 	fieldNumber  = 7
 )
 
+// recordOverhead is enough for the tags, lengths and numbers of a record.
+const recordOverhead = 40
+
 func appendRecord(b []byte, r record) []byte {
 	m := make([]byte, 0, 512) // most records fit, and then need no allocation
 	m = protowire.AppendTag(m, fieldKey, protowire.BytesType)

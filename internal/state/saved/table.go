@@ -59,6 +59,13 @@ type Row struct {
 	// Snapshot returns the state for a backup. If it is nil, the backup has the snapshot of File.
 	Snapshot func() Snapshot
 
+	// OpenSnapshot replaces Snapshot for a state that is not kept in memory. It checks what it returns.
+	OpenSnapshot func() (Stream, error)
+
+	// Check, if not nil, replaces Load when a running node checks its own snapshot. A state that can be large needs it,
+	// because Load takes as much memory as the state itself.
+	Check func(snapshot []byte) error
+
 	// Restore merges a snapshot, as a starting node does. It is needed only by Load, and only without File.
 	Restore func(snapshot []byte) error
 }

@@ -1,8 +1,11 @@
 package saved
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 )
 
 // Backup says whether a backup has a state. The zero value is invalid, so that a new state cannot be forgotten.
@@ -21,12 +24,32 @@ type Snapshot struct {
 	Count *int // the number of routes, tenants or the like; nil if the state has no such number
 }
 
+// A Stream is a snapshot that need not be in memory. It must be closed.
+type Stream struct {
+	File  string              // as in Snapshot
+	Parts []*io.SectionReader // the content, in order
+	Files []*os.File          // the files from which the parts read
+}
+
+// Close closes the files.
+func (s Stream) Close() {
+	for _, file := range s.Files {
+		_ = file.Close() // it was only read
+	}
+}
+
+// Stream returns the snapshot as a stream.
+func (s Snapshot) Stream() Stream {
+	data := io.NewSectionReader(bytes.NewReader(s.Data), 0, int64(len(s.Data)))
+	return Stream{File: s.File, Parts: []*io.SectionReader{data}}
+}
+
 // Counted returns a Row.Snapshot that adds a count to the snapshot of a file.
 func Counted(file *File, count func() int) func() Snapshot {
 	return func() Snapshot { return Snapshot{File: file.Name(), Data: file.Snapshot(), Count: new(count())} }
 }
 
-// TakeSnapshot returns the state as it is in memory. The row must be BackedUp.
+// TakeSnapshot returns the state as it is in memory. The row must be BackedUp, and have no OpenSnapshot.
 func (r Row) TakeSnapshot() Snapshot {
 	if r.Snapshot != nil {
 		return r.Snapshot()

@@ -151,6 +151,9 @@ func (s *Store) Snapshot() []byte {
 	return data
 }
 
+// CheckSnapshot is crdt.Map.CheckSnapshot for the records.
+func (s *Store) CheckSnapshot(data []byte) error { return s.records.CheckSnapshot(data) }
+
 // Restore loads a Snapshot.
 func (s *Store) Restore(data []byte) error { return s.merge(data, nil) }
 

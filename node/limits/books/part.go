@@ -29,17 +29,24 @@ func (b *Books) Part() part.Part {
 // HeadingsRow returns the row of the headings in the table of states.
 func (b *Books) HeadingsRow() saved.Row {
 	h := b.headings
-	return saved.Row{Name: HeadingsState, State: h, File: h.File(), BeforeReady: true, Backup: saved.BackedUp}
+	return saved.Row{
+		Name:        HeadingsState,
+		State:       h,
+		File:        h.File(),
+		BeforeReady: true,
+		Backup:      saved.BackedUp,
+		Check:       h.entries.CheckSnapshot,
+	}
 }
 
 // StatementsRow returns the row of the archive. It has no File, because the archive writes a file for each month.
 func (b *Books) StatementsRow() saved.Row {
 	return saved.Row{
-		Name:        StatementsState,
-		State:       b.archive,
-		BeforeReady: true,
-		Backup:      saved.BackedUp,
-		Snapshot:    b.archive.Snapshot,
-		Restore:     b.archive.Restore,
+		Name:         StatementsState,
+		State:        b.archive,
+		BeforeReady:  true,
+		Backup:       saved.BackedUp,
+		OpenSnapshot: b.archive.OpenSnapshot,
+		Restore:      b.archive.Restore,
 	}
 }
