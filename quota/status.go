@@ -36,6 +36,15 @@ func (e *Engine) Keys(now time.Duration) iter.Seq[KeyStatus] {
 	}
 }
 
+// Status returns the state of a key, if it is in use at this node.
+func (e *Engine) Status(now time.Duration, k Key) (s KeyStatus, isInUse bool) {
+	en := e.table.find(k)
+	if en == nil {
+		return KeyStatus{}, false
+	}
+	return en.status(now-e.epoch, e.membership.Load()), true
+}
+
 func (e *entry) status(now time.Duration, members *membership) KeyStatus {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -105,44 +114,54 @@ type UserStatus struct {
 func (e *Engine) Homes(now time.Duration) iter.Seq[HomeStatus] {
 	now -= e.epoch
 	return func(yield func(HomeStatus) bool) {
-		for _, s := range e.homeStatus(now) {
-			if !yield(s) {
+		for _, k := range e.homeKeys() {
+			if s, ok := e.homeStatus(now, k); ok && !yield(s) {
 				return
 			}
 		}
 	}
 }
 
-func (e *Engine) homeStatus(now time.Duration) []HomeStatus {
+func (e *Engine) homeKeys() []Key {
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()
-	all := make([]HomeStatus, 0, len(e.homes.byKey))
+	keys := make([]Key, 0, len(e.homes.byKey))
 	steps := 0
-	for k, either := range e.homes.byKey {
+	for k := range e.homes.byKey {
 		e.letOthersIn(&steps)
-		pool := either.base()
-		s := HomeStatus{Key: k, Limit: pool.limit}
-		if tokens, ok := either.(*tokenPool); ok {
-			s.Pool = tokens.bucket.tokens
-			s.Charged = tokens.charged
-			s.Used = tokens.used(now)
-		}
-		if pool.limit.Monthly {
-			s.Used = e.homes.used(now, k, pool.limit)
-		}
-		for i := range pool.holders {
-			holder := &pool.holders[i]
-			s.Users = append(s.Users, UserStatus{
-				Node:   NodeID(holder.node),
-				Demand: float64(holder.demand),
-				Rate:   holder.rate,
-				Age:    now - holder.reportedAt,
-				Silent: holder.silent,
-			})
-		}
-		all = append(all, s)
+		keys = append(keys, k)
 	}
-	return all
+	return keys
+}
+
+func (e *Engine) homeStatus(now time.Duration, k Key) (s HomeStatus, isHome bool) {
+	e.loopMu.Lock()
+	defer e.loopMu.Unlock()
+	either, isHome := e.homes.byKey[k]
+	if !isHome {
+		return HomeStatus{}, false
+	}
+	pool := either.base()
+	s = HomeStatus{Key: k, Limit: pool.limit}
+	if tokens, ok := either.(*tokenPool); ok {
+		s.Pool = tokens.bucket.tokens
+		s.Charged = tokens.charged
+		s.Used = tokens.used(now)
+	}
+	if pool.limit.Monthly {
+		s.Used = e.homes.used(now, k, pool.limit)
+	}
+	for i := range pool.holders {
+		holder := &pool.holders[i]
+		s.Users = append(s.Users, UserStatus{
+			Node:   NodeID(holder.node),
+			Demand: float64(holder.demand),
+			Rate:   holder.rate,
+			Age:    max(0, now-holder.reportedAt), // the report may have arrived during the loop
+			Silent: holder.silent,
+		})
+	}
+	return s, true
 }
 
 // used returns how many tokens are missing from the pool. It does not change the pool.

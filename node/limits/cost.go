@@ -1,6 +1,7 @@
 package limits
 
 import (
+	"iter"
 	"math"
 	"slices"
 
@@ -15,7 +16,7 @@ func (l *Limiter) NameTenants(table *routetable.Table) {
 	byTenant := slices.DeleteFunc(slices.Clone(table.Limits()), func(r *routetable.CompiledLimit) bool {
 		return !r.HasCost() || !r.CountsByTenantAlone()
 	})
-	if len(byTenant) == 0 {
+	if len(byTenant) == 0 || len(table.Tenants()) == 0 {
 		return
 	}
 	isRecorded := map[quota.Key]bool{}
@@ -35,74 +36,77 @@ func (l *Limiter) NameTenants(table *routetable.Table) {
 	}
 }
 
-// completeCosts makes Used complete for the keys of limits with a cost, and clears it for all other keys but those of
-// monthly quotas. byLimit has the keys that are in use at this node.
+// keys yields the keys that this node uses or is the home of. Used is complete for the keys of limits with a cost, and
+// is zero for all other keys but those of monthly quotas.
 //
 // A daily budget stays used long after the nodes have dropped its key, and after a restart. Such keys are added from
 // the records of long quotas.
-func (l *Limiter) completeCosts(all []api.Limit, byLimit map[string][]api.LimitKey) {
-	// names has the names of the limits with a cost, by the ID in their records.
-	names := map[uint64]string{}
+func (l *Limiter) keys(all []api.Limit) iter.Seq[listedKey] {
+	withCost := map[uint64]string{} // the names of the limits, by the ID in their records
+	hidesUse := map[string]bool{}
 	for _, limit := range all {
-		switch {
-		case limit.Cost != "":
-			names[(&quota.Limit{Name: limit.Name, Monthly: limit.IsMonthly()}).RecordID()] = limit.Name
-		case !limit.IsMonthly():
-			for i := range byLimit[limit.Name] {
-				byLimit[limit.Name][i].Used = 0
+		if limit.Cost != "" {
+			withCost[(&quota.Limit{Name: limit.Name, Monthly: limit.IsMonthly()}).RecordID()] = limit.Name
+		}
+		hidesUse[limit.Name] = limit.Cost == "" && !limit.IsMonthly()
+	}
+	return func(yield func(listedKey) bool) {
+		recorded := l.recordedUse(withCost)
+		for _, e := range l.engines() {
+			for k := range l.keysOf(e) {
+				if tokens, ok := recorded[k.limit][k.key]; ok {
+					applyRecord(&k.LimitKey, tokens)
+					delete(recorded[k.limit], k.key)
+				} else if hidesUse[k.limit] {
+					k.Used = 0
+				}
+				if !yield(k) {
+					return
+				}
+			}
+		}
+		for limit, idle := range recorded {
+			for key, tokens := range idle {
+				if tokens > 0 && !yield(listedKey{l.describeIdle(key, tokens), limit, key}) {
+					return
+				}
 			}
 		}
 	}
-	if len(names) == 0 {
-		return
-	}
-	for id, used := range l.recordedUse(names) {
-		byLimit[names[id]] = l.withRecordedUse(byLimit[names[id]], used)
-	}
 }
 
-// recordedUse returns the tokens that are used according to the records and the ledger, by limit and key.
-func (l *Limiter) recordedUse(limits map[uint64]string) map[uint64]map[quota.Key]int64 {
-	all := map[uint64]map[quota.Key]int64{}
+// recordedUse returns the tokens that are used according to the records and the ledger, by the limit's name and key.
+func (l *Limiter) recordedUse(limits map[uint64]string) map[string]map[quota.Key]int64 {
+	if len(limits) == 0 {
+		return nil
+	}
+	all := map[string]map[quota.Key]int64{}
+	for _, name := range limits {
+		all[name] = map[quota.Key]int64{}
+	}
 	quotas := *l.state.quotas.Load()
 	now := l.state.now()
 	for _, r := range l.engine.Records(nil) {
-		q := quotas[r.Limit]
-		if q == nil || r.Monthly || limits[r.Limit] == "" {
-			continue
+		if q, byKey := quotas[r.Limit], all[limits[r.Limit]]; q != nil && byKey != nil && !r.Monthly {
+			byKey[r.Key] = max(byKey[r.Key], int64(math.Round(r.Used(now, q)*q.Burst)))
 		}
-		if all[r.Limit] == nil {
-			all[r.Limit] = map[quota.Key]int64{}
-		}
-		used := int64(math.Round(r.Used(now, q) * q.Burst))
-		all[r.Limit][r.Key] = max(all[r.Limit][r.Key], used)
 	}
 	for count := range l.state.books.InUse {
-		if limits[count.Limit] == "" {
-			continue
+		if byKey := all[limits[count.Limit]]; byKey != nil {
+			byKey[quota.Key(count.Key)] = count.Amount
 		}
-		if all[count.Limit] == nil {
-			all[count.Limit] = map[quota.Key]int64{}
-		}
-		all[count.Limit][quota.Key(count.Key)] = count.Amount
 	}
 	return all
 }
 
-// withRecordedUse returns keys with the use that records show, except where this node is the home and knows better.
-func (l *Limiter) withRecordedUse(keys []api.LimitKey, used map[quota.Key]int64) []api.LimitKey {
-	index := make(map[string]int, len(keys))
-	for i := range keys {
-		index[keys[i].Key] = i
+// applyRecord gives a key the use that its records show, unless this node is the home and knows better.
+func applyRecord(k *api.LimitKey, tokens int64) {
+	if k.Pool == nil {
+		k.Used = tokens
 	}
-	for key, tokens := range used {
-		switch i, isInUse := index[hexKey(key)]; {
-		case !isInUse && tokens > 0:
-			status := quota.KeyStatus{Key: key, Limit: &quota.Limit{}, Mode: "normal", Used: float64(tokens)}
-			keys = append(keys, l.describe(status))
-		case isInUse && keys[i].Pool == nil:
-			keys[i].Used = tokens
-		}
-	}
-	return keys
+}
+
+// describeIdle describes a key that only its records know.
+func (l *Limiter) describeIdle(key quota.Key, tokens int64) api.LimitKey {
+	return l.describe(quota.KeyStatus{Key: key, Limit: &quota.Limit{}, Mode: "normal", Used: float64(tokens)})
 }

@@ -11,40 +11,33 @@ import (
 	"github.com/meshgw/meshgw/quota/billing"
 )
 
-// keys yields all keys that this node uses or is the home of, with the name of their limit.
-func (l *Limiter) keys() iter.Seq2[string, api.LimitKey] {
-	return func(yield func(string, api.LimitKey) bool) {
-		for _, e := range l.engines() {
-			for name, k := range l.keysOf(e) {
-				if !yield(name, k) {
-					return
-				}
-			}
-		}
-	}
+// A listedKey is a key of a limit as the admin API shows it.
+type listedKey struct {
+	api.LimitKey
+
+	limit string
+	key   quota.Key
 }
 
-func (l *Limiter) keysOf(e *quota.Engine) iter.Seq2[string, api.LimitKey] {
-	now := l.now()
-	homes := map[quota.Key]quota.HomeStatus{}
-	for h := range e.Homes(now) {
-		homes[h.Key] = h
-	}
-	return func(yield func(string, api.LimitKey) bool) {
-		for s := range e.Keys(now) {
-			k := l.describe(s)
-			if h, ok := homes[s.Key]; ok {
-				l.describeHome(&k, h)
-				delete(homes, s.Key)
+// keysOf yields all keys of an engine that this node uses or is the home of.
+func (l *Limiter) keysOf(e *quota.Engine) iter.Seq[listedKey] {
+	return func(yield func(listedKey) bool) {
+		now := l.now()
+		isHome := map[quota.Key]bool{}
+		for h := range e.Homes(now) {
+			isHome[h.Key] = true
+			s, isInUse := e.Status(now, h.Key)
+			if !isInUse { // only other nodes use it
+				s = quota.KeyStatus{Key: h.Key, Limit: h.Limit, Mode: "normal"}
 			}
-			if !yield(s.Limit.Name, k) {
+			k := l.describe(s)
+			l.describeHome(&k, h)
+			if !yield(listedKey{k, s.Limit.Name, s.Key}) {
 				return
 			}
 		}
-		for _, h := range homes { // used only by other nodes
-			k := l.describe(quota.KeyStatus{Key: h.Key, Limit: h.Limit, Mode: "normal"})
-			l.describeHome(&k, h)
-			if !yield(h.Limit.Name, k) {
+		for s := range e.Keys(now) {
+			if !isHome[s.Key] && !yield(listedKey{l.describe(s), s.Limit.Name, s.Key}) {
 				return
 			}
 		}
@@ -129,7 +122,7 @@ func (l *Limiter) describeHome(k *api.LimitKey, h quota.HomeStatus) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	k.Home = l.nodes[l.self]
-	k.Pool = &h.Pool
+	k.Pool = new(h.Pool)
 	k.Used = max(k.Used, int64(math.Round(h.Used))) // the pool lacks the latest requests that went by the ledger
 	for _, u := range h.Users {
 		k.Users = append(k.Users, api.LimitUser{

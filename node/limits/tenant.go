@@ -180,56 +180,72 @@ func (l *Limiter) UsageOfTenant(
 	table *routetable.Table,
 	tenant *routetable.CompiledTenant,
 ) []api.LimitUse {
-	byLimit := l.keysByLimit()
-	l.completeCosts(all, byLimit)
-	tracked := make(map[string]int, len(byLimit))
-	for name, keys := range byLimit {
-		tracked[name] = len(keys)
-	}
+	// A key's name can also be that of an earlier month, plan or tenant, so the limits in this map go by hashes.
+	known := map[string]tenantKeys{}
 	for _, limit := range table.Limits() {
 		if !limit.CountsByTenantAlone() {
 			continue
 		}
-		inUse := byLimit[limit.For(tenant).Name]
-		delete(byLimit, limit.Name) // a name can also be that of an earlier month, plan or tenant
+		known[limit.Name] = tenantKeys{}
 		for _, other := range limit.OwnRates() {
-			delete(byLimit, other.Name)
+			known[other.Name] = tenantKeys{}
 		}
-		byLimit[limit.For(tenant).Name] = l.keysOfTenant(inUse, limit, tenant)
+		known[limit.For(tenant).Name] = l.keysOfTenant(limit, tenant)
 	}
-	uses := []api.LimitUse{}
-	for _, limit := range all {
-		keys := matchingKeys(limit.Name, byLimit[limit.Name], "")
-		uses = append(uses, api.LimitUse{Limit: limit, Tracked: tracked[limit.Name], Keys: keys})
+	subject := "tenant=" + tenant.Name
+	uses := l.selectKeys(all, func(k listedKey) bool {
+		if keys, isKnown := known[k.limit]; isKnown {
+			return keys.limit != nil && (k.key == keys.rate || k.key == keys.slots)
+		}
+		return hasSubject(k.LimitKey, subject)
+	})
+	for i, use := range uses {
+		if keys := known[use.Name]; keys.limit != nil {
+			uses[i].Keys = l.completeKeys(use.Keys, keys, subject)
+		}
 	}
 	return OnlyOfTenant(uses, tenant.Name)
 }
 
-// keysOfTenant returns the tenant's keys of a limit that counts by tenant alone. inUse has the limit's keys at
-// this node.
-func (l *Limiter) keysOfTenant(
-	inUse []api.LimitKey, limit *routetable.CompiledLimit, tenant *routetable.CompiledTenant,
-) []api.LimitKey {
-	own, rateKey, err := l.ClientKey(limit, tenant, map[string]string{"tenant": tenant.Name})
+// tenantKeys has a tenant's keys of a limit that counts by tenant alone. limit is nil if the tenant has none.
+type tenantKeys struct {
+	limit       *routetable.CompiledLimit
+	rate, slots quota.Key
+}
+
+func (l *Limiter) keysOfTenant(limit *routetable.CompiledLimit, tenant *routetable.CompiledTenant) tenantKeys {
+	own, rate, err := l.ClientKey(limit, tenant, map[string]string{"tenant": tenant.Name})
 	if err != nil {
-		return nil
+		return tenantKeys{}
 	}
-	slotsKey := l.Key(&quota.Limit{Name: own.Name, Slots: 1}, tenant.AppendIdentity(nil))
-	hashes := []string{hexKey(rateKey), hexKey(slotsKey)}
-	keys := slices.DeleteFunc(inUse, func(k api.LimitKey) bool { return !slices.Contains(hashes, k.Key) })
-	if own.N > 0 && !own.PerRegion && RateOf(own).IsLongQuota() {
-		keys = l.withRecordedUse(keys, map[quota.Key]int64{rateKey: l.Used(RateOf(own), rateKey)})
+	return tenantKeys{own, rate, l.Key(&quota.Limit{Name: own.Name, Slots: 1}, tenant.AppendIdentity(nil))}
+}
+
+// completeKeys adds the subject and the recorded use to those of a tenant's keys that this node has listed.
+func (l *Limiter) completeKeys(listed []api.LimitKey, keys tenantKeys, subject string) []api.LimitKey {
+	if own := keys.limit; own.N > 0 && !own.PerRegion && RateOf(own).IsLongQuota() {
+		tokens := l.Used(RateOf(own), keys.rate)
+		if i := slices.IndexFunc(listed, func(k api.LimitKey) bool { return k.Key == hexKey(keys.rate) }); i >= 0 {
+			applyRecord(&listed[i], tokens)
+		} else if tokens > 0 {
+			listed = append(listed, l.describeIdle(keys.rate, tokens))
+		}
 	}
-	for i := range keys {
-		keys[i].Of = "tenant=" + tenant.Name
+	for i := range listed {
+		listed[i].Of = subject
 	}
-	return keys
+	return listed
+}
+
+// hasSubject reports whether a key's name has a part, such as tenant=acme.
+func hasSubject(k api.LimitKey, subject string) bool {
+	return strings.Contains(k.Of, subject) && slices.Contains(strings.Fields(k.Of), subject) // the first is faster
 }
 
 // OnlyOfTenant removes the keys of all other tenants from uses, and then the limits that have nothing to do with the
 // tenant.
 func OnlyOfTenant(uses []api.LimitUse, tenant string) []api.LimitUse {
-	isOfOther := func(k api.LimitKey) bool { return !slices.Contains(strings.Fields(k.Of), "tenant="+tenant) }
+	isOfOther := func(k api.LimitKey) bool { return !hasSubject(k, "tenant="+tenant) }
 	for i := range uses {
 		uses[i].Keys = busiest(slices.DeleteFunc(uses[i].Keys, isOfOther))
 	}

@@ -20,21 +20,42 @@ const tenantPrefix = "tenant/"
 // asked is empty, the name of a limit, the hash of a key, a part of a key's name, or a whole value that is
 // hidden in the name.
 func (l *Limiter) Usage(all []api.Limit, asked string) []api.LimitUse {
-	byLimit := l.keysByLimit()
-	l.completeCosts(all, byLimit)
-	used := []api.LimitUse{}
-	forms := hiddenForms(l.Secret(), asked)
-	for _, limit := range all {
-		keys := byLimit[limit.Name]
-		use := api.LimitUse{Limit: limit, Tracked: len(keys)}
-		keys = matchingKeys(limit.Name, keys, asked, forms...)
-		if keys == nil {
+	query := keyQuery{asked, hiddenForms(l.Secret(), asked)}
+	uses := l.selectKeys(all, query.matches)
+	return slices.DeleteFunc(uses, func(u api.LimitUse) bool { return len(u.Keys) == 0 && !query.namesLimit(u.Name) })
+}
+
+// selectKeys returns all limits, each with the busiest of the keys that isSelected accepts. It never holds more than a
+// few keys of a limit.
+func (l *Limiter) selectKeys(all []api.Limit, isSelected func(listedKey) bool) []api.LimitUse {
+	l.listMu.Lock()
+	defer l.listMu.Unlock()
+	uses := make([]api.LimitUse, len(all))
+	byName := make(map[string]*api.LimitUse, len(all))
+	for i, limit := range all {
+		uses[i].Limit = limit
+		byName[limit.Name] = &uses[i]
+	}
+	for k := range l.keys(all) {
+		use := byName[k.limit]
+		if use == nil {
 			continue
 		}
-		use.Keys = busiest(keys)
-		used = append(used, use)
+		use.Tracked++
+		k.Of = cmp.Or(k.Of, subjectOfLimit(k.limit))
+		if !isSelected(k) {
+			continue
+		}
+		use.Keys = append(use.Keys, k.LimitKey)
+		if len(use.Keys) == 4*maxShownKeys {
+			slices.SortFunc(use.Keys, compareUse)
+			use.Keys = use.Keys[:maxShownKeys]
+		}
 	}
-	return used
+	for i := range uses {
+		uses[i].Keys = busiest(uses[i].Keys)
+	}
+	return uses
 }
 
 // withOwnBursts sets the Burst of the keys that may use more or less than their monthly limit says. Every node knows
@@ -55,54 +76,52 @@ func (l *Limiter) withOwnBursts(uses []api.LimitUse) []api.LimitUse {
 	return uses
 }
 
-// keysByLimit returns the keys that this node uses or is the home of, by the name of their limit.
-func (l *Limiter) keysByLimit() map[string][]api.LimitKey {
-	byLimit := map[string][]api.LimitKey{}
-	for name, k := range l.keys() {
-		byLimit[name] = append(byLimit[name], k)
-	}
-	return byLimit
-}
-
-// matchingKeys returns the keys of a limit that match asked: all if it is empty or the limit's
-// name, otherwise those with that hash, or with asked or one of its hidden forms in their name. It returns nil if asked
-// has nothing to do with the limit.
-func matchingKeys(limit string, keys []api.LimitKey, asked string, forms ...string) []api.LimitKey {
-	all := append([]api.LimitKey{}, keys...)
-	of := ""
+// subjectOfLimit returns what a tenant's own limit counts, because its one key has no name. It returns "" for any
+// other limit.
+func subjectOfLimit(limit string) string {
 	if tenant, ok := strings.CutPrefix(limit, tenantPrefix); ok {
-		of = "tenant=" + tenant // a tenant's limit has one key, which has no name
+		return "tenant=" + tenant
 	}
-	for i := range all {
-		all[i].Of = cmp.Or(all[i].Of, of)
-	}
-	isTenantRate := strings.HasPrefix(limit, asked+"@") // the limit for one of the tenant_rates or plan_rates of asked
-	namesLimit := asked == limit || isTenantRate || asked == of
-	if asked == "" || namesLimit {
-		return all
-	}
-	all = slices.DeleteFunc(all, func(k api.LimitKey) bool {
-		inName := func(text string) bool { return strings.Contains(k.Of, text) }
-		return k.Key != asked && !inName(asked) && !slices.ContainsFunc(forms, inName)
-	})
-	if len(all) == 0 {
-		return nil
-	}
-	return all
+	return ""
 }
 
-// busiest returns the keys to show, ordered by their used cost or else by their measured rate. The demand breaks ties.
+// A keyQuery is what Usage is asked for, with its hidden forms.
+type keyQuery struct {
+	asked string
+	forms []string
+}
+
+// namesLimit reports whether the query selects a limit with all its keys.
+func (q keyQuery) namesLimit(limit string) bool {
+	rest, hasPrefix := strings.CutPrefix(limit, q.asked)
+	isOwnRate := strings.HasPrefix(rest, "@") // the limit for one of the tenant_rates or plan_rates
+	return q.asked == "" || (hasPrefix && (rest == "" || isOwnRate)) || q.asked == subjectOfLimit(limit)
+}
+
+// matches reports whether the query names a key's limit or hash, or is in the key's name in any form.
+func (q keyQuery) matches(k listedKey) bool {
+	if q.namesLimit(k.limit) || k.Key == q.asked {
+		return true
+	}
+	inName := func(text string) bool { return strings.Contains(k.Of, text) }
+	return inName(q.asked) || slices.ContainsFunc(q.forms, inName)
+}
+
+// busiest returns the keys to show.
 func busiest(keys []api.LimitKey) []api.LimitKey {
-	slices.SortFunc(keys, func(a, b api.LimitKey) int {
-		return cmp.Or(
-			cmp.Compare(b.Used, a.Used),
-			cmp.Compare(b.Rate, a.Rate),
-			cmp.Compare(demandOf(b), demandOf(a)),
-			cmp.Compare(a.Key, b.Key),
-			cmp.Compare(a.Region, b.Region),
-		)
-	})
+	slices.SortFunc(keys, compareUse)
 	return append([]api.LimitKey{}, keys[:min(len(keys), maxShownKeys)]...)
+}
+
+// compareUse orders keys by their used cost, or else by their measured rate. The demand breaks ties.
+func compareUse(a, b api.LimitKey) int {
+	return cmp.Or(
+		cmp.Compare(b.Used, a.Used),
+		cmp.Compare(b.Rate, a.Rate),
+		cmp.Compare(demandOf(b), demandOf(a)),
+		cmp.Compare(a.Key, b.Key),
+		cmp.Compare(a.Region, b.Region),
+	)
 }
 
 // demandOf is the demand for a key: of the whole mesh if this node is the home, otherwise

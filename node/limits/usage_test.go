@@ -25,12 +25,18 @@ func TestLimitsAreFoundByTenantNameAndHash(t *testing.T) {
 		{"tenant/acme", []api.LimitKey{{Key: "d4"}}, "tenant=zeta", -1},
 	}
 	for _, tt := range tests {
-		got := matchingKeys(tt.limit, tt.keys, tt.asked)
-		if len(got) != max(0, tt.want) || (got == nil) != (tt.want < 0) {
-			t.Errorf("%q at %s: %+v, want %d keys", tt.asked, tt.limit, got, tt.want)
+		query := keyQuery{asked: tt.asked}
+		got := 0
+		for _, k := range tt.keys {
+			if query.matches(listedKey{LimitKey: k, limit: tt.limit}) {
+				got++
+			}
+		}
+		if isLeftOut := got == 0 && !query.namesLimit(tt.limit); got != max(0, tt.want) || isLeftOut != (tt.want < 0) {
+			t.Errorf("%q at %s: %d keys, want %d", tt.asked, tt.limit, got, tt.want)
 		}
 	}
-	if got := matchingKeys("tenant/acme", []api.LimitKey{{Key: "d4"}}, ""); got[0].Of != "tenant=acme" {
-		t.Errorf("the key is of %q", got[0].Of)
+	if got := subjectOfLimit("tenant/acme"); got != "tenant=acme" {
+		t.Errorf("the key is of %q", got)
 	}
 }
