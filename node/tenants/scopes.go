@@ -86,8 +86,9 @@ func (s *Store) ReplacedScopes(limit int) (found []string) {
 	defer s.mu.Unlock()
 	for sum, former := range s.index.rescoped {
 		if ref, ok := s.index.key(sum); ok && !s.index.hasExpired(ref) {
-			found = append(found, fmt.Sprintf("the key %s of tenant %s was added twice, with %s and with %s, which now apply",
-				ref.name, ref.owner.name, scopesText(former), scopesText(ref.scopes.Value())))
+			const format = "the key %s of tenant %s was added twice, with %s and with %s, which now apply"
+			current := scopesText(ref.scopes.Value())
+			found = append(found, fmt.Sprintf(format, ref.name, ref.owner.name, scopesText(former), current))
 		}
 	}
 	slices.Sort(found)

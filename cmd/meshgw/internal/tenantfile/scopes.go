@@ -19,8 +19,10 @@ var (
 		subjectWords + `(allowed|granted|oauth)?` + rightsWords + `(level|type|mode|list|names?|ids?|json)?$`,
 	)
 	restrictingFlag = regexp.MustCompile(subjectWords + `((read|write|view)only|restricted|scoped)(key|access|flag)?$`)
-	permittingFlag  = regexp.MustCompile(subjectWords + `((can|may|allow)(read|write|delete)|write?able|(write|full)access)$`)
-	readOnlyValue   = regexp.MustCompile(`^(read|view)only$`)
+	permittingFlag  = regexp.MustCompile(
+		subjectWords + `((can|may|allow)(read|write|delete)|write?able|(write|full)access)$`,
+	)
+	readOnlyValue = regexp.MustCompile(`^(read|view)only$`)
 )
 
 // These texts mean that a key has no restriction. Words such as "none" are not among them, since they may mean no rights.
@@ -36,7 +38,8 @@ func (r *csvReader) readScopes(at place, in row) routetable.KeyScopes {
 	if text == "" {
 		return ""
 	}
-	list := strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(`,;|[]{}"'`, c) || unicode.IsSpace(c) })
+	isSeparator := func(c rune) bool { return strings.ContainsRune(`,;|[]{}"'`, c) || unicode.IsSpace(c) }
+	list := strings.FieldsFunc(text, isSeparator)
 	scopes, err := routetable.NewKeyScopes(&list)
 	r.checkCell(at, fieldScopes, err)
 	return scopes
@@ -88,7 +91,8 @@ func (r *csvReader) rejectIgnoredRights(at place, in row) (isRejected bool) {
 	for _, c := range r.ignoredRights {
 		if c.mayRestrict(in.valueAt(c.position, missingScopes)) {
 			r.reject(at, fmt.Sprintf("%s: this may restrict the key, but the column is not used: "+
-				"add --column %s=%[1]q if it lists scopes, add a column %[2]s, or add --column %[2]s= to give all keys all rights",
+				"add --column %s=%[1]q if it lists scopes, add a column %[2]s, "+
+				"or add --column %[2]s= to give all keys all rights",
 				r.header[c.position], fieldScopes))
 			return true
 		}
