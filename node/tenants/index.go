@@ -42,8 +42,8 @@ type index struct {
 	groups      placement.Counts
 	sorted      []string // the names of the tenants; nil until sortedNames is called
 
-	withQuotas map[string]*routetable.CompiledTenant // the tenants that have quotas of their own
-	quotaEdits uint64                                // grows with each change of withQuotas
+	withQuotas map[string]*account // the tenants that have quotas of their own, or will have them
+	quotaEdits uint64              // grows with each change of withQuotas
 
 	history   historyIndex
 	pending   map[string]*account // the accounts with pending changes
@@ -97,7 +97,7 @@ func newIndex(values *owned.Map, now func() time.Time) *index {
 		plans:       map[string]int{},
 		groups:      placement.Counts{},
 		restricted:  map[string]int{},
-		withQuotas:  map[string]*routetable.CompiledTenant{},
+		withQuotas:  map[string]*account{},
 		history:     historyIndex{entries: map[string][]string{}},
 		pending:     map[string]*account{},
 	}
@@ -316,7 +316,7 @@ func (x *index) count(a *account, change int) {
 		return
 	}
 	x.tenants += change
-	x.countOwnQuotas(a.tenant.CompiledTenant, change)
+	x.countOwnQuotas(a, change)
 	x.countPlan(a.tenant.CompiledTenant, change)
 	x.countPending(a, change)
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -125,16 +126,21 @@ func (d *draft) hasBilledLimit(name string) bool {
 	return slices.ContainsFunc(d.tables, hasLimit)
 }
 
-// countOwnQuotas follows the arrival (+1) or the departure (-1) of a version of a tenant.
-func (x *index) countOwnQuotas(t *routetable.CompiledTenant, change int) {
-	if len(t.OwnQuotas) == 0 {
+// countOwnQuotas follows the arrival (+1) or the departure (-1) of a version of an account, if it has own quotas or a
+// pending change gives it some.
+func (x *index) countOwnQuotas(a *account, change int) {
+	hasQuotas := len(a.tenant.OwnQuotas) > 0
+	for later := a.later; later != nil; later = later.next {
+		hasQuotas = hasQuotas || len(later.tenant.OwnQuotas) > 0
+	}
+	if !hasQuotas {
 		return
 	}
 	x.quotaEdits++
 	if change > 0 {
-		x.withQuotas[t.Name] = t
+		x.withQuotas[a.name] = a
 	} else {
-		delete(x.withQuotas, t.Name)
+		delete(x.withQuotas, a.name)
 	}
 }
 
@@ -146,12 +152,23 @@ func (s *Store) QuotaEdits() uint64 {
 	return s.index.quotaEdits
 }
 
-// WithOwnQuotas returns the tenants that have quotas of their own, in any order.
-func (s *Store) WithOwnQuotas() []*routetable.CompiledTenant {
+// WithOwnQuotas returns the tenants that have quotas of their own, in any order. They have the pending terms that begin
+// no later than at.
+func (s *Store) WithOwnQuotas(at time.Time) []*routetable.CompiledTenant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.beginDueChanges()
-	return slices.Collect(maps.Values(s.index.withQuotas))
+	all := make([]*routetable.CompiledTenant, 0, len(s.index.withQuotas))
+	for _, a := range s.index.withQuotas {
+		t := a.tenant
+		for later := a.later; later != nil && later.begins <= at.UnixMilli(); later = later.next {
+			t = later.tenant
+		}
+		if len(t.OwnQuotas) > 0 {
+			all = append(all, t.CompiledTenant)
+		}
+	}
+	return all
 }
 
 // Identities returns each tenant once for each of its IDs, in any order. Requests have used the other IDs of a tenant

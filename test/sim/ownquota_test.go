@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,6 +83,13 @@ func (c contract) wantUsage(used, overage int64) {
 	}
 }
 
+func (c contract) wantFinding(want bool) {
+	diagnosis, err := c.machines[0].process.client.Doctor(c.t.Context())
+	if got := strings.Contains(fmt.Sprint(diagnosis), "own_quota_ignored"); err != nil || got != want {
+		c.log.fail("got the diagnosis %+v and the error %v, want own_quota_ignored: %v", diagnosis, err, want)
+	}
+}
+
 func TestAnOwnQuotaIsGrantedOnceInAPeriod(t *testing.T) {
 	bubble(t, scenario{seed: 1, nodes: 3, intactDisks: true, hasOwnRoutes: true}, func(w *world) {
 		c := newContract(w)
@@ -116,11 +124,43 @@ func TestAnOwnQuotaIsSharedOnlyAfterTheUpgrade(t *testing.T) {
 		w.renew(w.machines[1], false)
 		c.use("pro", 20, 20)
 		c.wantRows("free 20/30 0", "pro 20/30 0")
+		c.wantFinding(false)
 
 		old.capability = roster.CurrentCapability
 		w.renew(old, false)
 		c.use("pro", 1, 1) // at a node that has already recorded these terms
 		c.use("team", 15, 15)
 		c.wantRows("free 20/30 0", "pro 21/30 0", "team 15/9 6")
+		c.wantFinding(false)
+
+		old.capability = roster.OldestCapability
+		w.renew(old, true)
+		time.Sleep(auditLag)
+		c.wantFinding(true)
+	})
+}
+
+func TestAPendingOwnQuotaAppliesToThePeriodsFirstRequest(t *testing.T) {
+	bubble(t, scenario{seed: 1, nodes: 3, intactDisks: true, hasOwnRoutes: true}, func(w *world) {
+		c := newContract(w)
+		c.put(api.TenantRequest{Quotas: &map[string]api.OwnQuota{"calls": {}}})
+		c.put(api.TenantRequest{
+			Plan:   "max",
+			Quotas: &map[string]api.OwnQuota{"calls": {Quota: new(int64(2))}},
+			From:   api.PeriodEnd,
+		})
+		april := time.Date(2000, time.April, 1, 0, 0, 0, 0, time.UTC)
+		w.setWallClocks(april.Add(-time.Hour))
+		time.Sleep(10 * time.Second)
+		w.setWallClocks(april)
+		served := 0
+		for range 20 { // no timer has run yet
+			if w.machines[0].statusFor("/", c.key) == http.StatusOK {
+				served++
+			}
+		}
+		if served < 1 || served > 2+len(w.machines) {
+			w.log.fail("%d requests were served under an own quota of 2", served)
+		}
 	})
 }

@@ -47,6 +47,19 @@ func (o *ownQuotas) init() {
 // and would bill other amounts. It must be called before the replica is used concurrently.
 func (b *Books) MarkOwnQuotasIf(isUpgraded func() bool) { b.own.isUpgraded = isUpgraded }
 
+// HasIgnoredShares reports whether rows share an own quota although a member ignores that.
+func (b *Books) HasIgnoredShares() bool {
+	if b.own.isUpgraded() {
+		return false
+	}
+	for _, share := range *b.own.shares.Load() {
+		if share.UsedElsewhere > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // followUpgrade starts or stops the marking of own quotas. The caller holds mu.
 func (b *Books) followUpgrade(isUpgraded bool) {
 	if isUpgraded && !b.own.isMarked {

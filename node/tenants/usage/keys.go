@@ -29,31 +29,36 @@ func billedLimits(tables []*routetable.Table) (billed []*routetable.CompiledLimi
 	return billed
 }
 
-// ownAmounts returns the amounts of the tenants' own quotas by key. It includes the periods that begin soon, so that the
-// amounts are there in time.
+// ownAmounts returns the tenants' own amounts by key. It includes the periods that begin at the next midnight, with the
+// terms that are pending until then, so that their first requests find the amounts.
 func ownAmounts(
-	secret *quota.Secret, billed []*routetable.CompiledLimit, tenants []*routetable.CompiledTenant, now time.Time,
+	secret *quota.Secret, billed []*routetable.CompiledLimit, stored StoredTenants, now time.Time,
 ) map[quota.Key]books.OwnAmounts {
 	amounts := map[quota.Key]books.OwnAmounts{}
-	for _, t := range tenants {
-		cycle := live.TenantCycle(t)
+	add := func(t *routetable.CompiledTenant, period billing.Period) {
 		for _, l := range billed {
 			rate := l.For(t)
 			isOwn := slices.ContainsFunc(t.OwnQuotas, func(q routetable.OwnQuota) bool { return q.Limit == l.Name })
 			if !isOwn || rate.Per != routetable.Month {
 				continue
 			}
-			for _, at := range []time.Time{now, now.Add(24 * time.Hour)} {
-				period := cycle.PeriodAt(at)
-				terms := live.TermsOf(rate, t, period)
-				key := cycle.Key(secret, limits.RateOf(rate), t.AppendIdentity(nil), period)
-				amounts[key] = books.OwnAmounts{
-					Burst:    terms.Quota + terms.Overage,
-					Account:  statement.Account(&terms),
-					Month:    period.Month,
-					OwnQuota: terms.OwnQuota,
-				}
+			terms := live.TermsOf(rate, t, period)
+			key := live.TenantCycle(t).Key(secret, limits.RateOf(rate), t.AppendIdentity(nil), period)
+			amounts[key] = books.OwnAmounts{
+				Burst:    terms.Quota + terms.Overage,
+				Account:  statement.Account(&terms),
+				Month:    period.Month,
+				OwnQuota: terms.OwnQuota,
 			}
+		}
+	}
+	for _, t := range stored.WithOwnQuotas(now) {
+		add(t, live.TenantCycle(t).PeriodAt(now))
+	}
+	midnight := now.Truncate(24 * time.Hour).Add(24 * time.Hour)
+	for _, t := range stored.WithOwnQuotas(midnight) {
+		if period := live.TenantCycle(t).PeriodAt(midnight); period.Start.Equal(midnight) {
+			add(t, period)
 		}
 	}
 	return amounts

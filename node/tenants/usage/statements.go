@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/loop"
 	"github.com/meshgw/meshgw/node/limits"
 	"github.com/meshgw/meshgw/node/limits/books"
@@ -19,7 +20,8 @@ const reviewInterval = 5 * time.Second
 // StoredTenants are the tenants that the mesh keeps outside the route table. tenants.Store describes the methods.
 type StoredTenants interface {
 	Identities() []*routetable.CompiledTenant
-	WithOwnQuotas() []*routetable.CompiledTenant
+	WithOwnQuotas(at time.Time) []*routetable.CompiledTenant
+	Spans(name string, from, until time.Time) []api.TenantSpan
 	QuotaEdits() uint64
 }
 
@@ -100,6 +102,6 @@ func (s *Statements) ApplyOwnQuotas() bool {
 		return false
 	}
 	s.applied = inputs
-	s.cfg.Books.SetOwnAmounts(ownAmounts(inputs.secret, billedLimits(tables), s.cfg.Stored.WithOwnQuotas(), now))
+	s.cfg.Books.SetOwnAmounts(ownAmounts(inputs.secret, billedLimits(tables), s.cfg.Stored, now))
 	return true
 }
