@@ -99,7 +99,7 @@ func (pool *tokenPool) applyCall(now time.Duration, call *wire.Call, mesh *meshS
 	pool.adoptOverdraft(now)
 	o := pool.excess.get().overdraft
 	overdrawn := o.at(now)
-	answer, taken := answerCall(now, pool.limit, &pool.bucket, pool.capacity(), &o, call.Cost, call.Plain)
+	answer, taken := answerCall(now, pool.limit, &pool.bucket, pool.capacity(), &o, call)
 	if pool.excess.isSet() || o.matters(now) {
 		pool.excess.edit().overdraft = o
 	}

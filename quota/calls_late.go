@@ -21,7 +21,7 @@ type lateCall struct {
 func (e *Engine) expectLateAnswer(w *waiter, charged int64) {
 	late := lateCall{ticket: w.ticket, home: w.asked, ask: w.asks[0], excess: charged}
 	if late.ask.isFreeIfDenied() { // the request was either rejected or charged here
-		late.excess = late.ask.Amount
+		late.excess = late.ask.Amount + late.ask.Deposit
 	}
 	if late.excess != 0 {
 		e.lateCalls = append(e.lateCalls[max(0, len(e.lateCalls)+1-maxWaiters):], late)

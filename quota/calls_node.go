@@ -55,6 +55,7 @@ func (e *Engine) call(now time.Duration, ask Cost) Decision {
 	}
 	if !decided {
 		d = e.callByLease(now, ask)
+		e.takeDeposit(now, ask, &d)
 	}
 	d.First = first
 	return d
@@ -77,14 +78,14 @@ func (e *entry) decideCall(now time.Duration, ask *Cost, period time.Duration) (
 	switch l := e.limit; {
 	case l.Local:
 		c := e.calls()
-		answer, taken := answerCall(now, l, &e.bucket, l.Burst, &c.overdraft, ask.Amount, ask.isFreeIfDenied())
+		call := ask.asCall()
+		answer, taken := answerCall(now, l, &e.bucket, l.Burst, &c.overdraft, &call)
 		if l.Reserves {
-			call := ask.asCall()
 			c.open.apply(now, &call, &answer, e.bucket.tokens-c.overdraft.at(now))
 		}
 		e.admitted += int64(max(0, taken))
 		e.lastRequest = now
-		return decisionOf(l, &answer), true
+		return ask.decisionBy(l, &answer), true
 	case ask.isPlainCall() && now < e.calls().rejectUntil:
 		e.calls().demand.add(now, 1, period)
 		return decisionOf(l, &wire.Answer{RetryAfter: e.calls().nextToken - now}), true
@@ -99,15 +100,18 @@ func answerCall(
 	b *bucket,
 	capacity float64,
 	o *overdraft,
-	cost int64,
-	isPlain bool,
+	call *wire.Call,
 ) (a wire.Answer, taken float64) {
-	a.Allowed, taken = o.decide(now, l, b.tokens, cost, isPlain)
+	a.Allowed, taken = o.decide(now, l, b.tokens, call.Cost, call.Plain)
+	if a.Allowed && call.Deposit > 0 { // what the bucket lacks becomes an overdraft, which a refund repays first
+		_, deposited := o.decide(now, l, b.tokens-taken, call.Deposit, false)
+		taken += deposited
+	}
 	b.tokens = min(b.tokens-taken, capacity)
 	if a.Allowed {
 		a.Remaining = int64(max(0, b.tokens-o.at(now)+epsilon))
 	} else {
-		a.RetryAfter = o.timeUntil(now, l, b.tokens, cost)
+		a.RetryAfter = o.timeUntil(now, l, b.tokens, call.Cost)
 		a.NextToken = o.timeUntil(now, l, b.tokens, 1)
 	}
 	return a, taken
@@ -120,6 +124,31 @@ func decisionOf(l *Limit, a *wire.Answer) Decision {
 		d.RetryAfter = a.RetryAfter
 	}
 	return d
+}
+
+// decisionBy returns the decision of an answer to a.
+func (a *Cost) decisionBy(l *Limit, answer *wire.Answer) Decision {
+	d := decisionOf(l, answer)
+	if answer.Allowed {
+		d.Deposit = a.Deposit
+	}
+	return d
+}
+
+// takeDeposit charges the deposit of a reservation that this node has allowed without the home. The home learns of it
+// with the next report.
+func (e *Engine) takeDeposit(now time.Duration, ask Cost, d *Decision) {
+	if d.Verdict != Allow || d.Deposit == ask.Deposit {
+		return
+	}
+	members := e.membership.Load()
+	en, _ := e.lockForCall(now, ask, members)
+	defer en.mu.Unlock()
+	en.spend(ask.Deposit)
+	en.requestReport(now, members.period)
+	d.Flush = e.notify(en, now, members.period) || d.Flush
+	d.Deposit = ask.Deposit
+	d.Remaining = max(0, d.Remaining-ask.Deposit)
 }
 
 // askHome has the home of the key decide on a call. If the home is another node or holds the call, the verdict is Wait.
@@ -171,8 +200,7 @@ func (e *Engine) sendCall(now time.Duration, ask Cost, home *peers.Peer) *waiter
 	w.latest = now + wait
 	w.asked = home
 	w.askedAt = now
-	call := ask.asCall()
-	call.ID = uint64(w.ticket)
+	call := w.callTo(home)
 	if home == e.self {
 		e.heldCalls = append(e.heldCalls, heldCall{home, call, now})
 	} else {
@@ -183,22 +211,36 @@ func (e *Engine) sendCall(now time.Duration, ask Cost, home *peers.Peer) *waiter
 
 // asCall returns the message for a call, without its ID.
 func (a *Cost) asCall() wire.Call {
-	return wire.Call{Key: uint64(a.Key), Limit: uint64(a.Limit.id()), Cost: a.Amount, Plain: a.isFreeIfDenied()}
+	return wire.Call{
+		Key:     uint64(a.Key),
+		Limit:   uint64(a.Limit.id()),
+		Cost:    a.Amount,
+		Plain:   a.isFreeIfDenied(),
+		Deposit: a.Deposit,
+	}
+}
+
+// callTo returns the message for the call that w waits for. The call loses its deposit if the home cannot take it.
+func (w *waiter) callTo(home *peers.Peer) wire.Call {
+	if home.LacksDeposits {
+		w.asks[0].Deposit = 0
+	}
+	call := w.asks[0].asCall()
+	call.ID = uint64(w.ticket)
+	return call
 }
 
 // askNewHome sends a declined call to the new home of its key. It returns false if the key has not moved, or if that
 // home cannot be asked.
 func (e *Engine) askNewHome(now time.Duration, w *waiter) bool {
 	home := e.membership.Load().homeOf(w.asks[0].Key)
-	call := w.asks[0].asCall()
-	call.ID = uint64(w.ticket)
 	switch {
 	case home == w.asked || e.leaving:
 		return false
 	case home == e.self:
-		e.heldCalls = append(e.heldCalls, heldCall{home, call, w.since}) // the next Poll serves it
+		e.heldCalls = append(e.heldCalls, heldCall{home, w.callTo(home), w.since}) // the next Poll serves it
 	case home.AnswersCalls(now, w.latest-now) && e.outbox.hasRoomForCall(now):
-		e.outbox.queueCall(home.ID, call)
+		e.outbox.queueCall(home.ID, w.callTo(home))
 	default:
 		return false
 	}
@@ -224,9 +266,7 @@ func (e *Engine) repeatCall(now time.Duration, w *waiter, lastTicket Ticket) {
 	if mayBeForgotten || !e.outbox.hasRoomForCall(now) {
 		return
 	}
-	call := w.asks[0].asCall()
-	call.ID = uint64(w.ticket)
-	e.outbox.queueCall(w.asked.ID, call)
+	e.outbox.queueCall(w.asked.ID, w.callTo(w.asked))
 	w.repeatedAt = now
 }
 
@@ -296,12 +336,12 @@ func (e *Engine) applyAnswer(now time.Duration, ask Cost, home *peers.Peer, answ
 		c.rejectUntil = now + min(answer.NextToken, members.period)
 	}
 	if answer.Allowed {
-		c.admitted += max(0, ask.Amount)
+		c.admitted += max(0, ask.Amount) + ask.Deposit
 	}
 	if !answer.Allowed || !en.isLeased { // the initial tokens were a guess that the pool is full
 		en.bucket.tokens = min(en.bucket.tokens, float64(answer.Remaining)/float64(members.Known))
 	}
-	d := decisionOf(ask.Limit, answer)
+	d := ask.decisionBy(ask.Limit, answer)
 	d.Degraded = members.FractionInForce(now) < 1
 	return d
 }
@@ -386,5 +426,8 @@ func (e *Engine) settleCall(now time.Duration, w *waiter) {
 	}
 	if missedMove {
 		w.answer = decisionDuringMove(&ask)
+	}
+	if !w.isCanceled {
+		e.takeDeposit(now, ask, &w.answer)
 	}
 }

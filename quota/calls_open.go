@@ -37,8 +37,8 @@ func (o *openReservations) apply(now time.Duration, call *wire.Call, answer *wir
 		o.tokens = min(o.tokens+min(call.Cost, 0), o.count*o.largest)
 	case answer.Allowed:
 		o.count++
-		o.tokens += call.Cost
-		o.largest = max(o.largest, call.Cost)
+		o.tokens += call.Cost + call.Deposit
+		o.largest = max(o.largest, call.Cost+call.Deposit)
 		o.until = now + longestReservation
 	case left+float64(o.tokens) >= float64(call.Cost):
 		answer.RetryAfter = min(answer.RetryAfter, refundRetry)

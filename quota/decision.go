@@ -30,6 +30,10 @@ type Cost struct {
 	Key    Key
 	Amount int64 // tokens or slots; below 1 counts as 1, except for a call
 	Charge Charge
+
+	// Deposit is what an allowed ChargeReservation takes besides Amount, even if less is left. Only Amount decides
+	// whether the call is allowed. Decision.Deposit says whether the deposit was taken.
+	Deposit int64
 }
 
 // Charge says when the amount of a Cost is charged. Modes other than ChargeIfLeft apply only to rate
@@ -93,6 +97,7 @@ type Decision struct {
 	RetryAfter time.Duration // if denied: when a retry may succeed
 	Ticket     Ticket        // if waiting
 	Until      time.Duration // if waiting: the latest time of the outcome, on the caller's clock
+	Deposit    int64         // if allowed: Cost.Deposit, or zero if the home takes no deposits
 
 	engineRetry time.Duration // RetryAfter before EndWithPeriod has bounded it
 }

@@ -30,6 +30,8 @@ type Member struct {
 	Refused     bool          // failed, and its address refuses connections: the process has ended
 	RTT         time.Duration // estimated round trip, 0 = unknown; replaced by measurements
 	Region      string        // empty if unknown
+
+	LacksDeposits bool // its release cannot decode a call with a Cost.Deposit
 }
 
 // SetMembers replaces the membership with all known nodes: alive, suspect, failed or left.
@@ -38,7 +40,13 @@ func (e *Engine) SetMembers(now time.Duration, members []Member) {
 	all := make([]peers.Member, len(members))
 	for i, m := range members {
 		process := peers.Process{ID: peers.ID(m.ID), Incarnation: m.Incarnation}
-		all[i] = peers.Member{Process: process, State: peers.State(m.State), Refused: m.Refused, RTT: m.RTT}
+		all[i] = peers.Member{
+			Process:       process,
+			State:         peers.State(m.State),
+			Refused:       m.Refused,
+			RTT:           m.RTT,
+			LacksDeposits: m.LacksDeposits,
+		}
 	}
 	e.loopMu.Lock()
 	defer e.loopMu.Unlock()

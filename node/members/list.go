@@ -203,6 +203,8 @@ func limitMembers(members []Info) []limits.Member {
 				Incarnation: v.Report.Incarnation,
 				RTT:         v.Member.RTT,
 				Region:      v.Member.Region,
+
+				LacksDeposits: v.Report.Capability < roster.Capability0110,
 			},
 		}
 		switch v.Member.Status {

@@ -28,6 +28,8 @@ type Peer struct {
 	State     State
 	RoundTrip RoundTrip
 
+	LacksDeposits bool // as in Member
+
 	refused     bool // as in Member
 	failedAt    time.Duration
 	failedAs    uint32 // the incarnation that has failed

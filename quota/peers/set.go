@@ -68,6 +68,8 @@ type Member struct {
 	State   State
 	Refused bool
 	RTT     time.Duration
+
+	LacksDeposits bool
 }
 
 // Update replaces the members. This node always remains a member. Call Refresh afterwards.
@@ -112,6 +114,7 @@ func (p *Peer) update(now time.Duration, m Member) {
 		p.restart(m.Incarnation)
 	}
 	p.refused = m.Refused
+	p.LacksDeposits = m.LacksDeposits
 	if p.retired {
 		m.State = Left // gossip may not know yet
 	}

@@ -8,6 +8,7 @@ import (
 // Flags of CALL and ANSWER.
 const (
 	flagPlain    = flagStarving
+	flagDeposit  = flagClaim
 	flagAllowed  = flagStarving
 	flagDeclined = flagClaim
 	flagBusy     = flagEntryID
@@ -23,6 +24,9 @@ type Call struct {
 	ID    uint64 // positive, and unique for an incarnation of the sender
 	Cost  int64  // zero only asks, and a negative cost is a refund
 	Plain bool   // the call is free if it is rejected
+
+	// Deposit is taken besides the cost of an allowed call, even if less is left. Nodes of 0.10.0 cannot decode it.
+	Deposit int64
 }
 
 // An Answer is the message ANSWER, a home's decision on a Call.
@@ -43,10 +47,17 @@ func (c *Call) Append(b []byte) []byte {
 	if c.Plain {
 		k |= flagPlain
 	}
+	if c.Deposit > 0 {
+		k |= flagDeposit
+	}
 	b = binary.LittleEndian.AppendUint64(append(b, k), c.Key)
 	b = binary.LittleEndian.AppendUint64(b, c.Limit)
 	b = binary.AppendUvarint(b, min(c.ID, maxSeq))
-	return binary.AppendVarint(b, min(max(c.Cost, -maxAmount), maxAmount))
+	b = binary.AppendVarint(b, min(max(c.Cost, -maxAmount), maxAmount))
+	if c.Deposit > 0 {
+		b = appendCount(b, c.Deposit, maxAmount)
+	}
+	return b
 }
 
 // Append appends the encoding of a. Times are rounded up to milliseconds.
@@ -69,13 +80,17 @@ func (a *Answer) Append(b []byte) []byte {
 }
 
 func (d *decoder) call(k byte, key uint64) Call {
-	return Call{
+	c := Call{
 		Key:   key,
 		Limit: d.u64(),
 		ID:    uint64(d.uvarint(maxSeq)),
 		Cost:  d.varint(maxAmount),
 		Plain: k&flagPlain != 0,
 	}
+	if k&flagDeposit != 0 {
+		c.Deposit = d.uvarint(maxAmount)
+	}
+	return c
 }
 
 func (d *decoder) answer(k byte, key uint64) Answer {

@@ -12,7 +12,7 @@
 //	RELEASED seq, count
 //	RECALL
 //	HANDOVER u64 limit, seq, missing, [refunded]
-//	CALL     u64 limit, id, cost
+//	CALL     u64 limit, id, cost, [deposit]
 //	ANSWER   id, remaining, retry after, next token
 //	INQUIRY  u64 limit
 //	LEAVING
