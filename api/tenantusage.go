@@ -45,6 +45,9 @@ type TenantQuota struct {
 	// node that admitted the requests has recorded none.
 	Reconstructed bool `json:"reconstructed,omitzero"`
 
+	// With `month`, the part of `used` from requests whose cost the gateway had to estimate.
+	Estimated int64 `json:"estimated,omitzero"`
+
 	Extra   int64 `json:"extra,omitzero"`   // The part of the period's extra amount that belongs to this count.
 	Overage int64 `json:"overage,omitzero"` // By how much `used` exceeds `limit`, if the tenant or its plan has an overage cap. Without `month`, it is the sum of the rows of the running statement.
 }

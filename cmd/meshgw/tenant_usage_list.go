@@ -74,7 +74,7 @@ func writeUsageCSV(w io.Writer, list api.TenantUsagePage) error {
 	records := [][]string{
 		{
 			"tenant", "limit", "plan", "counts", "from", "until", "quota", "used", "reset", "incomplete",
-			"extra", "overage", "since", "reconstructed",
+			"extra", "overage", "since", "reconstructed", "estimated",
 		},
 	}
 	for _, row := range list.Rows {
@@ -97,6 +97,7 @@ func writeUsageCSV(w io.Writer, list api.TenantUsagePage) error {
 			strconv.FormatInt(row.Overage, 10),
 			since,
 			strconv.FormatBool(row.Reconstructed),
+			strconv.FormatInt(row.Estimated, 10),
 		})
 	}
 	return csv.NewWriter(w).WriteAll(records)

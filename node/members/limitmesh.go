@@ -126,6 +126,7 @@ func (g LimitMesh) Peers() (peers []books.Peer) {
 		if info.Report.ID != "" {
 			peer.ID = limits.NodeID(info.Report.ID)
 			peer.IsOlder = info.Report.IsUnsupported()
+			peer.LacksEstimates = info.Report.Capability < roster.Capability0110
 		}
 		peers = append(peers, peer)
 	}

@@ -16,6 +16,10 @@ type Limiter interface {
 	WallTime() time.Time
 	// Count adds an amount to the use of a monthly quota's key. It does not allocate.
 	Count(l *quota.Limit, k quota.Key, amount int64)
+	// CountEstimate says that an amount which Count has got is an estimate. The key must be billed.
+	CountEstimate(l *quota.Limit, k quota.Key, amount int64)
+	// NoteUsedUp says that a request was rejected until the end of the period. The key must be billed.
+	NoteUsedUp(k quota.Key)
 	// Note records the terms under which a key's request is admitted. It allocates only if they are new.
 	Note(k quota.Key, terms Terms)
 }
@@ -28,6 +32,14 @@ func IsCounted(l *quota.Limit) bool { return l.Monthly && !l.Local }
 func Add(limiter Limiter, ask *quota.Cost, amount int64) {
 	if IsCounted(ask.Limit) && amount != 0 {
 		limiter.Count(ask.Limit, ask.Key, amount)
+	}
+}
+
+// AddEstimate is Add for an amount that is an estimate.
+func AddEstimate(limiter Limiter, ask *quota.Cost, amount int64) {
+	Add(limiter, ask, amount)
+	if IsBilled(ask.Limit) && amount != 0 {
+		limiter.CountEstimate(ask.Limit, ask.Key, amount)
 	}
 }
 

@@ -15,6 +15,18 @@ type Slot struct {
 	Reset int64  // identifies the key's latest reset; zero if it has none
 }
 
+// estimatesBit marks the slot of an estimated part. No reset has it, because the ID of a reset is its time.
+const estimatesBit = 1 << 61
+
+// Estimates returns the slot that counts the estimated part of s. Its entries are not ByTenant, so that nodes of
+// 0.10.0 replicate them without putting them on a bill.
+func (s Slot) Estimates() Slot { return Slot{Key: s.Key, Reset: s.Reset | estimatesBit} }
+
+// EstimatesOf is the inverse of Estimates. ok is false if s is an ordinary slot.
+func (s Slot) EstimatesOf() (whole Slot, ok bool) {
+	return Slot{Key: s.Key, Reset: s.Reset &^ estimatesBit}, s.Reset&estimatesBit != 0
+}
+
 // An Entry is an amount that belongs to a slot.
 type Entry struct {
 	Slot

@@ -17,7 +17,7 @@ func (l *Ledger) trim(now Now, id bookID) {
 	b := l.books[id]
 	var tenants, others []Entry
 	for e := range b.addUp().all() {
-		if e.ByTenant {
+		if _, isEstimate := e.EstimatesOf(); e.ByTenant || isEstimate {
 			tenants = append(tenants, e)
 		} else {
 			others = append(others, e)

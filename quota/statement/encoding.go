@@ -16,10 +16,11 @@ import (
 
 // The fields of a sheet, which states.proto describes. Unknown fields are skipped.
 const (
-	fieldHeading = 1
-	fieldSum     = 2
-	fieldExtra   = 3
-	fieldGap     = 4
+	fieldHeading  = 1
+	fieldSum      = 2
+	fieldExtra    = 3
+	fieldGap      = 4
+	fieldEstimate = 5
 )
 
 const (
@@ -50,6 +51,9 @@ func (s *Sheet) Encode() []byte {
 	}
 	for slot, amount := range s.Sums {
 		add(fieldSum, sumFields(&slot, &amount).Append(nil, 0))
+	}
+	for slot, amount := range s.Estimates {
+		add(fieldEstimate, sumFields(&slot, &amount).Append(nil, 0))
 	}
 	for key, e := range s.Extras {
 		add(fieldExtra, extraFields(&key, &e).Append(nil, 0))
@@ -102,6 +106,10 @@ func (s *Sheet) readField(f protofields.Field) (ok bool) {
 		var slot ledger.Slot
 		ok = read(sumFields(&slot, &number))
 		s.Sums[slot] = number
+	case fieldEstimate:
+		var slot ledger.Slot
+		ok = read(sumFields(&slot, &number))
+		s.Estimates[slot] = number
 	case fieldExtra:
 		var key uint64
 		e := ledger.Extra{Month: s.Month}

@@ -19,6 +19,7 @@ type Row struct {
 	ledger.Slot
 
 	Used          int64
+	Estimated     int64     // the part of Used that is estimated
 	Extra         int64     // the row's part of the statement's extra amount
 	Since         time.Time // the first use, or the reset; for a reconstructed row, only good for sorting
 	Reconstructed bool
@@ -155,6 +156,7 @@ func (s *Sheet) appendRows(rows []Row, headings []datedHeading, resets []int64) 
 		}
 		row.Reset = reset
 		row.Used = s.Sums[row.Slot]
+		row.Estimated = min(s.Estimates[row.Slot], row.Used)
 		// The ID of a reset is its time.
 		if at := time.UnixMilli(min(reset, 1000*lastSecond)).UTC(); at.After(row.Since) {
 			row.Since = at

@@ -14,6 +14,9 @@ type Sheet struct {
 	Sums     map[ledger.Slot]int64
 	Extras   map[uint64]ledger.Extra // by Account, or by the key of a count if 0.9.0 has set the amount
 
+	// Estimates has the part of each sum that is estimated.
+	Estimates map[ledger.Slot]int64
+
 	// Gap explains why the sums may lack requests. It is empty if they are complete.
 	Gap string
 }
@@ -25,6 +28,8 @@ func NewSheet(month billing.Month) *Sheet {
 		Headings: map[Heading]int64{},
 		Sums:     map[ledger.Slot]int64{},
 		Extras:   map[uint64]ledger.Extra{},
+
+		Estimates: map[ledger.Slot]int64{},
 	}
 }
 
@@ -54,6 +59,9 @@ func (s *Sheet) Merge(other *Sheet) {
 	}
 	for slot, amount := range other.Sums {
 		s.Sums[slot] = max(s.Sums[slot], amount)
+	}
+	for slot, amount := range other.Estimates {
+		s.Estimates[slot] = max(s.Estimates[slot], amount)
 	}
 	for key, theirs := range other.Extras {
 		own := s.Extras[key]

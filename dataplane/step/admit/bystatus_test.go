@@ -29,6 +29,8 @@ func (l *limiter) Key(of *quota.Limit, subject []byte) quota.Key { return l.secr
 func (l *limiter) Secret() *quota.Secret                         { return &l.secret }
 func (l *limiter) WallTime() time.Time                           { return time.Now() }
 func (l *limiter) Count(*quota.Limit, quota.Key, int64)          {}
+func (l *limiter) CountEstimate(*quota.Limit, quota.Key, int64)  {}
+func (l *limiter) NoteUsedUp(quota.Key)                          {}
 func (l *limiter) Note(quota.Key, billing.Terms)                 {}
 func (l *limiter) Name(quota.Key, string)                        {}
 func (l *limiter) Release(asks []quota.Cost)                     { l.engine.Release(asks) }

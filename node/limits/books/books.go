@@ -53,6 +53,8 @@ type Books struct {
 	index          map[billing.Month]*monthIndex
 	nameless       map[billing.Month]map[ledger.Slot]time.Duration // each with the time of the next search for its name
 	resetsInLedger map[uint64][]int64                              // the slots of a tenant's key besides the first
+	usedUp         []quota.Key                                     // the keys for logUsedUp
+	announced      map[ledger.Slot]int64                           // the amounts whose thresholds were logged at a rejection
 	hasNewHeadings bool                                            // they have yet to be pushed
 }
 
@@ -67,6 +69,7 @@ func New(wallTime func() time.Time) *Books {
 		index:          map[billing.Month]*monthIndex{},
 		nameless:       map[billing.Month]map[ledger.Slot]time.Duration{},
 		resetsInLedger: map[uint64][]int64{},
+		announced:      map[ledger.Slot]int64{},
 	}
 	b.ledger = ledger.New(ledger.Process{ID: newProcessID(), StartedAt: wallTime().UnixMilli()}, MaxKeys)
 	b.headings = newHeadings(b)
@@ -123,6 +126,7 @@ func (b *Books) changeLocked(edit func(ledger.Now)) (hasNewHeadings bool) {
 	b.followSums(now)
 	b.followExtras(now)
 	b.followShares(*b.own.amounts.Load())
+	b.logUsedUp(now)
 	hasNewHeadings = b.hasNewHeadings
 	b.hasNewHeadings = false
 	return hasNewHeadings
@@ -130,11 +134,16 @@ func (b *Books) changeLocked(edit func(ledger.Now)) (hasNewHeadings bool) {
 
 // seal turns the counts of requests into batches, and writes the headings that are missing. The caller holds mu.
 func (b *Books) seal(now ledger.Now) {
+	b.usedUp = append(b.usedUp, b.tally.takeUsedUp()...)
 	byMonth := map[billing.Month][]ledger.Entry{}
 	b.tally.drain(func(k quota.Key, c count) {
 		month := MonthOf(k, now.Wall)
 		e := ledger.Entry{Slot: b.SlotOf(k), Limit: c.limit.RecordID(), ByTenant: c.limit.ByTenant, Amount: c.amount}
 		byMonth[month] = append(byMonth[month], e)
+		if c.estimated > 0 {
+			part := ledger.Entry{Slot: e.Estimates(), Limit: e.Limit, Amount: c.estimated}
+			byMonth[month] = append(byMonth[month], part)
+		}
 	})
 	// The terms are taken after the counts, so that each count's terms are among them.
 	for _, dated := range b.tally.takeTerms() {

@@ -42,6 +42,7 @@ func (b *Books) expire(now time.Time, closedBefore billing.Month) {
 	hasExpired := func(k quota.Key) bool { return MonthOf(k, oldest.Start()) < oldest }
 	b.tally.forgetTerms(hasExpired)
 	maps.DeleteFunc(b.resetsInLedger, func(key uint64, _ []int64) bool { return hasExpired(quota.Key(key)) })
+	maps.DeleteFunc(b.announced, func(s ledger.Slot, _ int64) bool { return hasExpired(quota.Key(s.Key)) })
 	b.resetsMu.Lock()
 	maps.DeleteFunc(b.resets, func(k quota.Key, _ int64) bool { return hasExpired(k) })
 	b.resetsMu.Unlock()
@@ -61,6 +62,9 @@ func (b *Books) closeMonths(mesh Mesh) error {
 		sheet := b.openSheet(month)
 		b.mu.Unlock()
 		sheet.Gap = strings.Join(gaps, "; ")
+		if slices.ContainsFunc(mesh.Peers(), func(p Peer) bool { return p.LacksEstimates }) {
+			clear(sheet.Estimates) // that node would drop them, so the two files would never become equal
+		}
 		if !sheet.IsEmpty() {
 			if err := b.archive.Add(sheet); err != nil {
 				return err

@@ -52,6 +52,8 @@ type Peer struct {
 	RTT     time.Duration
 	IsAlive bool
 	IsOlder bool // its release is not supported, so the ledger may lack its requests
+
+	LacksEstimates bool // its release does not know Sheet.Estimates
 }
 
 // message is a request or an answer of Service. A request with a digest asks for a delta.

@@ -87,6 +87,8 @@ func (b *Books) openSheet(month billing.Month) *statement.Sheet {
 	for e := range b.ledger.Sums(month) {
 		if e.ByTenant {
 			sheet.Sums[e.Slot] = max(0, e.Amount)
+		} else if slot, ok := e.EstimatesOf(); ok {
+			sheet.Estimates[slot] = max(0, e.Amount)
 		}
 	}
 	for key, e := range b.ledger.Extras {
@@ -108,6 +110,9 @@ func (b *Books) partOfSheet(month billing.Month, tenant uint64) *statement.Sheet
 			slot := ledger.Slot{Key: h.Key, Reset: reset}
 			if amount, ok := b.ledger.Sum(slot); ok {
 				sheet.Sums[slot] = max(0, amount)
+			}
+			if amount, ok := b.ledger.Sum(slot.Estimates()); ok {
+				sheet.Estimates[slot] = max(0, amount)
 			}
 		}
 		for _, key := range []uint64{h.Key, statement.Account(&h.Terms)} {

@@ -30,7 +30,7 @@ type tallyShard struct {
 	noted    map[quota.Key]uint64 // the hash of each key's latest terms
 	newTerms []datedHeading       // for the next seal
 
-	_ [8]byte // keeps the shards in different cache lines
+	usedUp map[quota.Key]struct{} // the keys of NoteUsedUp
 }
 
 // A datedHeading has the time of the first request under its terms. That time orders the rows of a statement, which the
@@ -41,8 +41,9 @@ type datedHeading struct {
 }
 
 type count struct {
-	limit  *quota.Limit
-	amount int64
+	limit     *quota.Limit
+	amount    int64
+	estimated int64 // a part of the amount
 }
 
 // maxAmount bounds one amount, so that a sum cannot overflow.
@@ -50,13 +51,48 @@ const maxAmount = 1 << 40
 
 // Count adds an amount to the use of a key.
 func (b *Books) Count(l *quota.Limit, k quota.Key, amount int64) {
-	s := &b.tally[k%tallyShards]
+	b.tally.add(k, count{limit: l, amount: min(max(amount, -maxAmount), maxAmount)})
+}
+
+// CountEstimate says that an amount which Count has got is an estimate.
+func (b *Books) CountEstimate(l *quota.Limit, k quota.Key, amount int64) {
+	b.tally.add(k, count{limit: l, estimated: min(amount, maxAmount)})
+}
+
+func (t *tally) add(k quota.Key, c count) {
+	s := &t[k%tallyShards]
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.byKey == nil {
 		s.byKey = map[quota.Key]count{}
 	}
-	s.byKey[k] = count{limit: l, amount: s.byKey[k].amount + min(max(amount, -maxAmount), maxAmount)}
+	earlier := s.byKey[k]
+	c.amount += earlier.amount
+	c.estimated += earlier.estimated
+	s.byKey[k] = c
+}
+
+// NoteUsedUp says that a request of a key was rejected until the end of the period.
+func (b *Books) NoteUsedUp(k quota.Key) {
+	s := &b.tally[k%tallyShards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.usedUp == nil {
+		s.usedUp = map[quota.Key]struct{}{}
+	}
+	s.usedUp[k] = struct{}{}
+}
+
+// takeUsedUp returns the keys that NoteUsedUp has got since the last call.
+func (t *tally) takeUsedUp() (keys []quota.Key) {
+	for i := range t {
+		s := &t[i]
+		s.mu.Lock()
+		keys = slices.AppendSeq(keys, maps.Keys(s.usedUp))
+		s.usedUp = nil
+		s.mu.Unlock()
+	}
+	return keys
 }
 
 // amountOf returns what was counted for a key since the last drain.

@@ -57,21 +57,61 @@ func (b *Books) logReached(key uint64, named namedKey, before progress, used int
 	used += share.UsedElsewhere
 	now := progress{used, named.quota}
 	for _, percent := range thresholds {
-		if before.hasReached(percent, extra) || !now.hasReached(percent, extra) {
+		isNew := !before.hasReached(percent, extra) && now.hasReached(percent, extra)
+		if isNew && !b.isAnnounced(quota.Key(key), named.quota+extra) {
+			b.logThreshold(named, percent, progress{used, named.quota + extra}, false)
+		}
+	}
+}
+
+// logUsedUp logs the thresholds that keys have not reached, although their requests are rejected until the period ends.
+// That happens if less is left than a request must reserve. The caller holds mu.
+func (b *Books) logUsedUp(now ledger.Now) {
+	keys := b.usedUp
+	b.usedUp = nil
+	for _, k := range keys {
+		month := MonthOf(k, now.Wall)
+		if !b.isNamed(month, uint64(k)) {
 			continue
 		}
-		h, _, ok := b.headings.read(named.entry)
-		if !ok || h.Tenant == "" {
-			return
+		named := b.index[month].byKey[uint64(k)]
+		used, _ := b.ledger.Sum(b.SlotOf(k))
+		share := b.shareForThresholds(k, named)
+		p := progress{used + share.UsedElsewhere, named.quota + share.Extra}
+		if b.isAnnounced(k, p.quota) {
+			continue
 		}
-		period := h.Period()
-		b.log.Info().
-			Str("tenant", h.Tenant).
-			Str("name", h.Limit).
-			Int64("percent", percent).
-			Int64("used", used).
-			Int64("quota", named.quota+extra).
-			Str("period", period.Start.Format(time.DateOnly)+"/"+period.End.Format(time.DateOnly)).
-			Msg("quota threshold reached")
+		b.announced[b.SlotOf(k)] = p.quota
+		for _, percent := range thresholds {
+			if !p.hasReached(percent, 0) {
+				b.logThreshold(named, percent, p, true)
+			}
+		}
 	}
+}
+
+// isAnnounced reports whether logUsedUp has logged the thresholds of a key with this amount. The caller holds mu.
+func (b *Books) isAnnounced(k quota.Key, amount int64) bool {
+	announced, ok := b.announced[b.SlotOf(k)]
+	return ok && announced == amount
+}
+
+// logThreshold writes the line for a threshold. The quota of p includes the extra amount.
+func (b *Books) logThreshold(named namedKey, percent int64, p progress, isRejected bool) {
+	h, _, ok := b.headings.read(named.entry)
+	if !ok || h.Tenant == "" {
+		return
+	}
+	period := h.Period()
+	line := b.log.Info().
+		Str("tenant", h.Tenant).
+		Str("name", h.Limit).
+		Int64("percent", percent).
+		Int64("used", p.used).
+		Int64("quota", p.quota).
+		Str("period", period.Start.Format(time.DateOnly)+"/"+period.End.Format(time.DateOnly))
+	if isRejected {
+		line = line.Bool("rejected", true)
+	}
+	line.Msg("quota threshold reached")
 }

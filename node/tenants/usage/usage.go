@@ -120,6 +120,7 @@ func describe(row *statement.Row) api.TenantQuota {
 	q.Rate = routetable.Rate{N: row.WholeQuota(), Per: routetable.Month}.String()
 	q.TenantID = row.TenantID
 	q.Plan = row.Plan
+	q.Estimated = row.Estimated
 	q.From = row.Period().Start
 	q.Reset = row.Reset != 0
 	q.Reconstructed = row.Reconstructed
