@@ -1,9 +1,13 @@
 package limits
 
 import (
+	"runtime"
+	"strconv"
 	"testing"
+	"testing/synctest"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/quota"
 )
 
 func TestLimitsAreFoundByTenantNameAndHash(t *testing.T) {
@@ -39,4 +43,33 @@ func TestLimitsAreFoundByTenantNameAndHash(t *testing.T) {
 	if got := subjectOfLimit("tenant/acme"); got != "tenant=acme" {
 		t.Errorf("the key is of %q", got)
 	}
+}
+
+func TestTheBusiestKeysAreFoundWithoutACopyOfAllKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const keys = 5000
+		net := &network{}
+		a := net.add(t, "a", openTestDir(t))
+		l := &quota.Limit{Name: "l", Rate: 0.1, Burst: 100, Local: true}
+		defer net.start(l)()
+		for i := range keys {
+			requests := 1
+			if i%(keys/maxShownKeys) == 0 {
+				requests = 50
+			}
+			for range requests {
+				a.Take([]quota.Cost{{Limit: l, Key: a.Key(l, []byte(strconv.Itoa(i)))}})
+			}
+		}
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		use := a.Usage([]api.Limit{{Name: "l", Cost: "bytes"}}, "")[0]
+		runtime.ReadMemStats(&after)
+		if use.Tracked != keys || len(use.Keys) != maxShownKeys || use.Keys[maxShownKeys-1].Admitted != 50 {
+			t.Errorf("of %d keys, got %+v", use.Tracked, use.Keys)
+		}
+		if perKey := (after.TotalAlloc - before.TotalAlloc) / keys; perKey > 100 {
+			t.Errorf("the call has allocated %d bytes for each key", perKey)
+		}
+	})
 }
