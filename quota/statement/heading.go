@@ -2,7 +2,8 @@
 //
 // The node that admits a request records what its count means, in a Heading (heading.go). A Sheet (sheet.go) has the
 // headings, sums and extra amounts of one month, and rows.go derives the rows of a bill from nothing else.
-// ownquota.go lets rows share a tenant's own quota, and encoding.go stores a sheet. DESIGN.md gives the reasons.
+// ownquota.go lets rows share a tenant's own quota. encoding.go stores a sheet, and index.go reads a few tenants of it.
+// DESIGN.md gives the reasons.
 package statement
 
 import (

@@ -167,6 +167,9 @@ func (s *Sheet) copySlot(from *Sheet, slot ledger.Slot) {
 	if amount, ok := from.Sums[slot]; ok {
 		s.Sums[slot] = amount
 	}
+	if amount, ok := from.Estimates[slot]; ok {
+		s.Estimates[slot] = amount
+	}
 }
 
 // summary returns a sheet with one note for each text, and one count without a name if s has any.
@@ -254,8 +257,8 @@ func readDirectory(index io.ReaderAt) (blocks []block, err error) {
 }
 
 func (b *block) content(index io.ReaderAt) ([]byte, error) {
-	data, err := io.ReadAll(io.NewSectionReader(index, b.at, int64(b.size)))
-	if err != nil || xxhash.Sum64(data) != b.hash {
+	data := make([]byte, b.size) // the size is bounded, or comes from a directory whose hash is right
+	if _, err := index.ReadAt(data, b.at); err != nil || xxhash.Sum64(data) != b.hash {
 		return nil, errMalformed
 	}
 	return data, nil

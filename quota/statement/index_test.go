@@ -30,10 +30,13 @@ func manyTenants(random *rand.Rand, tenants int) *statement.Sheet {
 			key := random.Uint64()
 			for reset := range int64(1 + random.IntN(3)) {
 				terms.Quota = 1 + random.Int64N(100)
-				sheet.Add(statement.Heading{Terms: terms, Key: key, Reset: 1000 * reset}, 1000*reset+1)
+				h := statement.Heading{Terms: terms, Key: key, Reset: 1000 * reset}
+				h.OwnQuota = random.IntN(3) == 0
+				sheet.Add(h, 1000*reset+1)
 				if random.IntN(5) > 0 {
 					slot := ledger.Slot{Key: key, Reset: 1000 * reset}
 					sheet.Sums[slot] = random.Int64N(200)
+					sheet.Estimates[slot] = random.Int64N(20)
 				}
 			}
 			if ids := []uint64{key, statement.Account(&terms)}; random.IntN(4) == 0 {

@@ -5,7 +5,8 @@
 // ownquotas.go has the own quotas of tenants.
 //
 // headings.go records what the counts mean, and nameless.go names the counts that have no heading. sheets.go collects
-// both for package statement. closing.go moves a month to the archive, and thresholds.go logs quotas that run out.
+// both for package statement, and selection.go does so for a few tenants. closing.go moves a month to the archive, and
+// thresholds.go logs quotas that run out.
 package books
 
 import (
@@ -39,6 +40,8 @@ type Books struct {
 	archive  *archive.Archive
 
 	isActive atomic.Bool // this process may count, so it sends heartbeats
+
+	mergeMu sync.Mutex // held while a report has a whole month in memory
 
 	resetsMu sync.RWMutex // guards resets; a writer also holds mu
 	resets   map[quota.Key]int64

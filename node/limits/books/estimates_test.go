@@ -26,7 +26,7 @@ func TestEachRowHasTheEstimatedPartOfItsOwnUse(t *testing.T) {
 	}
 	whole, err := b.Sheet(january, nil)
 	must(t, err)
-	own, err := b.TenantSheet(january, "acme", nil)
+	own, err := b.Select(january, statement.Selection{Tenant: "acme"}, nil)
 	must(t, err)
 	stored, err := statement.ReadSheet(january, bytes.NewReader(whole.Encode()))
 	must(t, err)

@@ -161,6 +161,8 @@ type monthIndex struct {
 	byKey    map[uint64]namedKey
 	byTenant map[uint64][]string // by the hash of the name; notes count as those of the empty name
 	tenantOf map[uint64]uint64   // the hash of the tenant's name, by statement.Account
+	names    tenantNames
+	notes    map[string]bool // their texts
 }
 
 // namedKey describes a key that has a heading or a note.
@@ -213,9 +215,19 @@ func (b *Books) indexHeading(entry string, h *statement.Heading) {
 	x := b.index[month]
 	if x == nil {
 		x = &monthIndex{byKey: map[uint64]namedKey{}, byTenant: map[uint64][]string{}, tenantOf: map[uint64]uint64{}}
+		x.notes = map[string]bool{}
 		b.index[month] = x
 	}
 	tenant := xxhash.Sum64String(h.Tenant)
+	isOfTenant := func(entry string) bool {
+		other, _, _ := b.headings.read(entry)
+		return other.Tenant == h.Tenant
+	}
+	if h.Note != "" {
+		x.notes[h.Note] = true
+	} else if h.Tenant != "" && !slices.ContainsFunc(x.byTenant[tenant], isOfTenant) {
+		x.names.add(h.Tenant)
+	}
 	// A month can have as many notes as counts, so they are not searched. A sheet ignores a repeated heading.
 	if h.Note != "" || !slices.Contains(x.byTenant[tenant], entry) {
 		x.byTenant[tenant] = append(x.byTenant[tenant], entry)

@@ -20,6 +20,7 @@ func (b *Books) Run(ctx context.Context, mesh Mesh) {
 	var workers sync.WaitGroup
 	unsaved := make(chan struct{}, 1)
 	workers.Go(func() { b.saveLoop(ctx, mesh, unsaved) })
+	workers.Go(func() { b.archive.Run(ctx) })
 	seals := 0
 	loop.Every(ctx, sealInterval, func(time.Time) {
 		seals++

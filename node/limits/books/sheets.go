@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/quota/ledger"
@@ -18,30 +16,10 @@ const ClosedWithGap = "when the month was closed, "
 
 // Sheet returns all that this node has of a month, whether the month is open or closed. Its Gap has the reasons of Gaps.
 func (b *Books) Sheet(month billing.Month, peers []Peer) (*statement.Sheet, error) {
-	return b.withArchive(month, peers, func() *statement.Sheet { return b.openSheet(month) })
-}
-
-// TenantSheet is like Sheet, but need not have more than the counts of one tenant's name. While the month is open, its
-// cost does not depend on the number of tenants.
-func (b *Books) TenantSheet(month billing.Month, tenant string, peers []Peer) (*statement.Sheet, error) {
-	return b.withArchive(month, peers, func() *statement.Sheet {
-		sheet := b.partOfSheet(month, xxhash.Sum64String(tenant))
-		for slot := range b.nameless[month] { // any of them may be the tenant's
-			if amount, ok := b.ledger.Sum(slot); ok && !b.isNamed(month, slot.Key) {
-				sheet.Sums[slot] = amount
-				break
-			}
-		}
-		return sheet
-	})
-}
-
-// withArchive merges the month's file into the sheet that open returns. It calls open with mu held.
-func (b *Books) withArchive(month billing.Month, peers []Peer, open func() *statement.Sheet) (*statement.Sheet, error) {
 	gaps := b.Gaps(month, peers)
 	b.change(b.seal)
 	b.mu.Lock()
-	sheet := open()
+	sheet := b.openSheet(month)
 	isOpen := month >= b.oldest
 	b.mu.Unlock()
 	closed, err := b.archive.Read(month) // afterwards, because a month is written there before it is dropped
@@ -53,13 +31,20 @@ func (b *Books) withArchive(month billing.Month, peers []Peer, open func() *stat
 		if isOpen && b.hasLessThan(closed) {
 			gaps = append(gaps, "this node has dropped counts of the month while its clock was ahead")
 		}
-		if !isOpen && closed.Gap != "" {
-			gaps = append(gaps, ClosedWithGap+closed.Gap+
-				". To accept that, run 'meshgw accept-loss --month "+month.String()+"'")
+		if !isOpen {
+			gaps = appendClosedGap(gaps, closed)
 		}
 	}
 	sheet.Gap = strings.Join(gaps, "; ")
 	return sheet, nil
+}
+
+func appendClosedGap(gaps []string, closed *statement.Sheet) []string {
+	if closed.Gap == "" {
+		return gaps
+	}
+	accept := ". To accept that, run 'meshgw accept-loss --month " + closed.Month.String() + "'"
+	return append(gaps, ClosedWithGap+closed.Gap+accept)
 }
 
 // hasLessThan reports whether the ledger lacks counts that it had when a month was closed too early. The requests
@@ -99,11 +84,13 @@ func (b *Books) openSheet(month billing.Month) *statement.Sheet {
 	return sheet
 }
 
-// partOfSheet is openSheet for the tenants whose names have a hash. The caller holds mu.
-func (b *Books) partOfSheet(month billing.Month, tenant uint64) *statement.Sheet {
+// partOfSheet is openSheet for the tenants whose names have some hashes. The caller holds mu.
+func (b *Books) partOfSheet(month billing.Month, tenants ...uint64) *statement.Sheet {
 	sheet := statement.NewSheet(month)
 	if x := b.index[month]; x != nil {
-		b.addHeadings(sheet, x.byTenant[tenant])
+		for _, tenant := range tenants {
+			b.addHeadings(sheet, x.byTenant[tenant])
+		}
 	}
 	for h := range sheet.Headings {
 		for _, reset := range append([]int64{0}, b.resetsInLedger[h.Key]...) {

@@ -39,7 +39,7 @@ func serve(b *Books, k quota.Key, terms billing.Terms, requests int64) {
 // wantRows compares the rows of January, in the form "TENANT PLAN USED/QUOTA+EXTRA", and then its nameless counts and gap.
 func wantRows(t *testing.T, b *Books, want ...string) {
 	t.Helper()
-	sheet, err := b.Sheet(january, nil)
+	sheet, err := b.Select(january, statement.Selection{Limit: 1000}, nil)
 	must(t, err)
 	bill := sheet.Bill()
 	var got []string
@@ -226,7 +226,9 @@ func TestClosedMonthsMergeAndEndAfterThirteenMonths(t *testing.T) {
 			wantRows(t, way[1], "acme pro 5/100+0", "globex pro 6/100+0", "gap")
 		}
 		must(t, there.AddNotes(january, []statement.Heading{statement.NewNote(january, 0, "accepted")}, true))
-		must(t, here.archive.Merge(there.archive.Snapshot().Data))
+		delta, err := there.archive.Delta(nil)
+		must(t, err)
+		must(t, here.archive.Merge(delta))
 		wantRows(t, here, "acme pro 5/100+0", "globex pro 6/100+0")
 		if !bytes.Equal(here.archive.Digest(), there.archive.Digest()) {
 			t.Error("the digests differ")
@@ -338,7 +340,7 @@ func TestTheFirstFilesWithStatementsOpen(t *testing.T) {
 	}
 	b := loadAt(t, copyOf(t, "testdata/0.10.0"), &march)
 	wantRows(t, b, "acme pro 104/100+4", "acme pro 2/100+3")
-	sheet, err := b.TenantSheet(january+2, "acme", nil)
+	sheet, err := b.Select(january+2, statement.Selection{Tenant: "acme"}, nil)
 	must(t, err)
 	if rows := sheet.Bill().Rows; len(rows) != 1 || rows[0].Used != 9 || rows[0].Plan != "pro" || !rows[0].Since.Equal(march) {
 		t.Errorf("got the rows %+v in March, want one with 9 requests", rows)

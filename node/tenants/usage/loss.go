@@ -91,7 +91,7 @@ func (a Admin) acceptMonth(monthText, stamp string) (api.AcceptedLoss, error) {
 	if err != nil {
 		return api.AcceptedLoss{}, err
 	}
-	r, err := a.Statements.newReport(month, "")
+	r, err := a.Statements.newReport(month, statement.NoTenants)
 	if err != nil {
 		return api.AcceptedLoss{}, err
 	}

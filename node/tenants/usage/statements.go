@@ -3,7 +3,6 @@ package usage
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -39,7 +38,6 @@ type Config struct {
 type Statements struct {
 	cfg     Config
 	changed chan struct{}
-	listed  atomic.Pointer[report] // that of the latest list; nil after a while
 
 	mu      sync.Mutex // held while the own quotas are computed, and guards applied
 	applied quotaInputs
@@ -73,9 +71,6 @@ func (s *Statements) Run(ctx context.Context) {
 		case <-s.changed:
 		case <-review.C:
 			s.cfg.Books.NameOverdue(s.candidates)
-			if r := s.listed.Load(); r != nil && time.Since(r.madeAt) > reuseFor {
-				s.listed.CompareAndSwap(r, nil)
-			}
 		}
 		began := time.Now()
 		if s.ApplyOwnQuotas() {

@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"slices"
 	"sort"
-	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/limits"
@@ -22,16 +21,12 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// reuseFor is how long the later pages of a list come from the report that its first page was made from.
-const reuseFor = 5 * time.Second
-
-// A report has the statements of the periods that end in one month. It is immutable.
+// A report has the statements of some tenants, for the periods that end in one month.
 type report struct {
 	statement.Bill
 
-	month  billing.Month
-	gap    string
-	madeAt time.Time
+	month billing.Month
+	gap   string
 }
 
 // parseMonth reads a month that the mesh keeps. An empty text means the current month. Errors are *api.Problem.
@@ -49,14 +44,14 @@ func (s *Statements) parseMonth(field, text string) (billing.Month, error) {
 	return month, nil
 }
 
-// newReport returns the report of a month. If tenant is not empty, it may lack other tenants.
-func (s *Statements) newReport(month billing.Month, tenant string) (*report, error) {
-	sheet, err := s.cfg.Limiter.Sheet(month, tenant)
+// newReport returns the report of a selection, which may have further tenants.
+func (s *Statements) newReport(month billing.Month, selection statement.Selection) (*report, error) {
+	sheet, err := s.cfg.Limiter.Select(month, selection)
 	if err != nil {
 		return nil, api.NewProblem(http.StatusInternalServerError,
 			"%v. Ask another node, and restart this node so that it fetches the file again", err)
 	}
-	return &report{Bill: sheet.Bill(), month: month, gap: sheet.Gap, madeAt: time.Now()}, nil
+	return &report{Bill: sheet.Bill(), month: month, gap: sheet.Gap}, nil
 }
 
 // page returns the rows of up to limit tenants whose names come after a name. Errors are *api.Problem.
@@ -65,14 +60,12 @@ func (s *Statements) page(monthText, after string, limit int) (api.TenantUsagePa
 	if err != nil {
 		return api.TenantUsagePage{}, err
 	}
-	r := s.listed.Load()
-	if after == "" || r == nil || r.month != month || time.Since(r.madeAt) > reuseFor {
-		if r, err = s.newReport(month, ""); err != nil {
-			return api.TenantUsagePage{}, err
-		}
-		s.listed.Store(r)
+	r, err := s.newReport(month, statement.Selection{After: after, Limit: limit})
+	if err != nil {
+		return api.TenantUsagePage{}, err
 	}
-	page := api.TenantUsagePage{Month: month.String(), Rows: []api.TenantUsageRow{}, Notes: r.Notes}
+	page := api.TenantUsagePage{Month: month.String(), Notes: r.Notes}
+	page.Rows = make([]api.TenantUsageRow, 0, min(limit, len(r.Rows)))
 	page.Incomplete, page.Warnings = s.omissions(r)
 	tenants := 0
 	for _, row := range r.rowsAfter(after) {
@@ -96,7 +89,7 @@ func (s *Statements) ofTenant(name, monthText string) (api.TenantUsage, error) {
 	if err != nil {
 		return api.TenantUsage{}, err
 	}
-	r, err := s.newReport(month, name)
+	r, err := s.newReport(month, statement.Selection{Tenant: name})
 	if err != nil {
 		return api.TenantUsage{}, err
 	}
