@@ -99,6 +99,7 @@ type ExplainRequest struct {
 	Headers []string `json:"headers,omitempty"` // each as "name: value"
 	Client  string   `json:"client,omitempty"`  // address of the client, for routes with client_ip and for the choice of the table during a trial
 	Tenant  string   `json:"tenant,omitempty"`  // the name of the request's tenant
+	Model   string   `json:"model,omitempty"`   // the language model that the request names, for a route with by_model
 }
 
 // Explanation names the route that matches a request, and why.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/dataplane/feature"
+	"github.com/meshgw/meshgw/dataplane/feature/bymodel"
 	"github.com/meshgw/meshgw/dataplane/feature/cache"
 	"github.com/meshgw/meshgw/dataplane/feature/cost"
 	"github.com/meshgw/meshgw/dataplane/feature/errorpages"
@@ -33,6 +34,7 @@ func listFeatures(host *feature.Host, n *Node) []feature.Feature {
 		login.New(host, loginConfig(n)),
 		resourcemetadata.New(host),
 		ondemand.New(host, onDemandPlane{n}, webhookCaller(n)),
+		bymodel.New(host),                               // before the filters that need to know the upstream
 		staticfiles.New(host, n.self.Config.FilesRoots), // before the cache, which only sees requests that have no file
 		cache.New(host, n.self.Config.CacheSize),        // the last filter that can respond in place of the upstream
 		cost.New(host),                                  // after the cache, because a hit costs nothing

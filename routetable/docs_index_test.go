@@ -65,6 +65,7 @@ func guides() []guide {
 		{"Rate limiting", "limits.md", "limits tenants.limits"},
 		{"Counting by status", "counting-by-status.md", "limits.count"},
 		{"Token limits", "token-limits.md", "limits.cost limits.weights limits.reserve_max_tokens limits.reserve_output_tokens limits.include_usage"},
+		{"Several models at one URL", "models.md", ""},
 		{"Rate limit service for Envoy", "envoy.md", "limits.descriptor"},
 		{"Overload and memory", "memory.md", "tenants.priority"},
 		{"Sell an API", "sell-an-api.md", "tenants.plan limits.plan_rates"},

@@ -29,6 +29,9 @@ func (r *CompiledRoute) describeGuards() {
 	if r.Spec.Files != nil {
 		r.protection.Dir = r.Spec.Files.Dir
 	}
+	if r.RoutesByModel() { // like a limit, by_model must not be avoidable by another spelling of the path
+		r.protection.Limits = append(slices.Clip(r.Spec.Limits), "by_model of "+r.Name)
+	}
 	r.protection.Prepare()
 }
 

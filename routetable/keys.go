@@ -24,6 +24,7 @@ var KeySubjects = []KeySubject{
 		{"split", "canary-rollouts.md#split-traffic-by-weight", StepAction, 9, OverTCP | GRPCApplies},
 		{"cell_upstreams", "cells.md", StepAction, 7, NeedsUpstream},
 		{"plan_upstreams", "cells.md", StepAction, 8, NeedsUpstream},
+		{"by_model", "models.md", StepAction, 8, 0},
 		{"redirect", "rewrites.md", StepAction, 3, 0},
 		{"respond", "routing.md", StepAction, 4, 0},
 		{"files", "static-files.md", StepAction, 1, GRPCIgnores},

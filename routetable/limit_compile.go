@@ -197,8 +197,7 @@ type WeightTable struct {
 type CompiledWeight struct {
 	Model string // the pattern, or empty for the highest weights of a table
 
-	// parts are the texts between the stars of the pattern.
-	parts                                  []string
+	pattern                                modelPattern
 	input, cachedInput, cacheWrite, output float64 // multiplied by weightScale
 }
 
@@ -209,7 +208,7 @@ func (t *WeightTable) For(model string) *CompiledWeight {
 		return &t.highest
 	}
 	for i := range t.entries {
-		if e := &t.entries[i]; e.matches(model) || e.matches(strings.TrimPrefix(model, "models/")) {
+		if e := &t.entries[i]; e.pattern.covers(model) {
 			return e
 		}
 	}
@@ -230,20 +229,6 @@ func (r *CompiledWeight) Charge(uncachedInput, cachedInput, cacheWrite, output i
 	return int64(min(math.Ceil(sum/weightScale), maxCount))
 }
 
-func (r *CompiledWeight) matches(model string) bool {
-	rest, ok := strings.CutPrefix(model, r.parts[0])
-	if !ok || len(r.parts) == 1 {
-		return ok && rest == ""
-	}
-	last := len(r.parts) - 1
-	for _, part := range r.parts[1:last] {
-		if _, rest, ok = strings.Cut(rest, part); !ok {
-			return false
-		}
-	}
-	return strings.HasSuffix(rest, r.parts[last])
-}
-
 // compileWeights returns nil if there are no weights.
 func compileWeights(all []Weight) *WeightTable {
 	if len(all) == 0 {
@@ -254,7 +239,7 @@ func compileWeights(all []Weight) *WeightTable {
 		input := valueOr(w.Input, 0)
 		e := CompiledWeight{
 			Model:       w.Model,
-			parts:       strings.Split(w.Model, "*"),
+			pattern:     parseModelPattern(w.Model),
 			input:       scaled(input),
 			cachedInput: scaled(valueOr(w.CachedInput, input)),
 			cacheWrite:  scaled(valueOr(w.CacheWrite, input)),

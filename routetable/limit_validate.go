@@ -410,7 +410,7 @@ func (v *validator) weights(all []Weight, cost Cost) {
 	entries := compileWeights(all).entries
 	for i, w := range all {
 		field := check.Element("weights", i)
-		earlier := slices.IndexFunc(entries[:i], func(e CompiledWeight) bool { return e.matches(w.Model) })
+		earlier := slices.IndexFunc(entries[:i], func(e CompiledWeight) bool { return e.pattern.matches(w.Model) })
 		switch {
 		case w.Model == "":
 			v.errorf(field+".model", "expected the name of a model, or a pattern such as \"large-*\"")

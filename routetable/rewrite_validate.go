@@ -274,7 +274,7 @@ func (v *validator) cacheableErrors(r *Route) {
 			)
 		}
 	}
-	if r.Upstream != "" || r.RoutesByTenant() {
+	if r.Upstream != "" || r.ByModel != nil || r.RoutesByTenant() {
 		inspect("", nil)
 	}
 	for i := range r.Split {

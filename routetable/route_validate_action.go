@@ -19,6 +19,7 @@ func (v *validator) action(r *Route) {
 	v.gather(r)
 	v.split(r.Split)
 	v.tenantUpstreams(r)
+	v.byModel(r)
 	proxied := r.forwards()
 	v.atMostOne("", choice{"mirror", r.Mirror != nil}, choice{"mirrors", r.Mirrors != nil})
 	if !v.Bounded("mirrors", len(r.Mirrors)) {

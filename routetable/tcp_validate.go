@@ -36,6 +36,9 @@ func (r *Route) allUpstreams() iter.Seq2[string, string] {
 		for field, name := range r.tenantUpstreams() {
 			more = more && yield(field, name)
 		}
+		for field, name := range r.modelUpstreams {
+			more = more && yield(field, name)
+		}
 		for i, m := range r.mirrors() {
 			more = more && yield(r.mirrorField(i)+".upstream", m.Upstream)
 		}

@@ -146,11 +146,13 @@ type tenantTargets struct {
 func (r *Route) RoutesByTenant() bool { return r.CellUpstreams != nil || r.PlanUpstreams != nil }
 
 // forwards reports whether the route has a key that proxies requests.
-func (r *Route) forwards() bool { return r.Upstream != "" || r.Split != nil || r.RoutesByTenant() }
+func (r *Route) forwards() bool {
+	return r.Upstream != "" || r.Split != nil || r.ByModel != nil || r.RoutesByTenant()
+}
 
 // tenantAction returns the key of a map that takes the place of upstream and split, or "".
 func (r *Route) tenantAction() string {
-	if r.Upstream != "" || r.Split != nil {
+	if r.Upstream != "" || r.Split != nil || r.ByModel != nil {
 		return ""
 	}
 	return firstSet([]choice{{"cell_upstreams", r.CellUpstreams != nil}, {"plan_upstreams", r.PlanUpstreams != nil}})
@@ -174,6 +176,9 @@ func (r *Route) tenantUpstreams() iter.Seq2[string, string] {
 
 // SplitTargets returns the targets of upstream or split. They come first in Targets.
 func (r *CompiledRoute) SplitTargets() []Target {
+	if r.RoutesByModel() {
+		return nil
+	}
 	return r.Targets[:len(r.Targets)-len(r.byTenant.byCell)-len(r.byTenant.byPlan)]
 }
 
@@ -205,6 +210,8 @@ func (r *CompiledRoute) TargetIndexFor(t *CompiledTenant) (i int, ok bool) {
 // TargetsFor returns the targets that can get the requests of a tenant, which may be nil.
 func (r *CompiledRoute) TargetsFor(t *CompiledTenant) []Target {
 	switch i, ok := r.TargetIndexFor(t); {
+	case r.RoutesByModel():
+		return r.modelTargetsFor(t)
 	case !ok:
 		return nil
 	case i >= 0:
@@ -216,6 +223,9 @@ func (r *CompiledRoute) TargetsFor(t *CompiledTenant) []Target {
 // WhyUnserved returns why the route responds with 503 to requests of a tenant even while all endpoints work. It
 // returns "" if there is no such reason.
 func (r *CompiledRoute) WhyUnserved(t *CompiledTenant) string {
+	if r.RoutesByModel() {
+		return r.whyModelUnserved(t)
+	}
 	if _, ok := r.TargetIndexFor(t); !ok {
 		switch {
 		case r.FollowsCell(t):

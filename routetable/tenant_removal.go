@@ -108,6 +108,9 @@ func (r *Route) MayRestrict(before *Route) bool {
 	if before == nil {
 		return r.isProtected()
 	}
+	if r.ByModel != nil && !reflect.DeepEqual(r.ByModel, before.ByModel) {
+		return true
+	}
 	if r.CellUpstreams != nil && before.CellUpstreams == nil {
 		return true
 	}

@@ -35,6 +35,9 @@ func (v *validator) references(all Objects) {
 		for field, name := range r.tenantUpstreams() {
 			upstream(field, name)
 		}
+		for field, name := range r.modelUpstreams {
+			upstream(field, name)
+		}
 		for j, m := range r.mirrors() {
 			upstream(r.mirrorField(j)+".upstream", m.Upstream)
 		}
@@ -54,11 +57,17 @@ func (v *validator) references(all Objects) {
 				)
 			}
 		}
-		for j, name := range r.Tenants {
-			if !tenants.contains(name) {
-				v.at("routes", i, r)
-				v.crossErrorf(check.Element("tenants", j), "tenant %q does not exist%s", name, tenants.suggest(name))
+		tenantList := func(field string, names []string) {
+			for j, name := range names {
+				if !tenants.contains(name) {
+					v.at("routes", i, r)
+					v.crossErrorf(check.Element(field, j), "tenant %q does not exist%s", name, tenants.suggest(name))
+				}
 			}
+		}
+		tenantList("tenants", r.Tenants)
+		for j := range r.ByModel {
+			tenantList(check.Element("by_model", j)+".tenants", r.ByModel[j].Tenants)
 		}
 	}
 }
@@ -113,6 +122,11 @@ func (r *Route) upstreams() []string {
 		}
 	}
 	for _, name := range r.tenantUpstreams() {
+		if !slices.Contains(all, name) {
+			all = append(all, name)
+		}
+	}
+	for _, name := range r.modelUpstreams {
 		if !slices.Contains(all, name) {
 			all = append(all, name)
 		}

@@ -85,7 +85,7 @@ func TestValidateFindsEachMistake(t *testing.T) {
 		{upstream("outlier: {max_ejected_percent: 101}"), "expected 0 to 100, got 101"},
 		{upstream("max_connections: -1"), "max_connections (upstream/u): expected 1 to"},
 
-		{"routes: [{name: r}]", "routes[0] (route/r): expected one of upstream, split, redirect, respond, rate_limits, gather, files, got none"},
+		{"routes: [{name: r}]", "routes[0] (route/r): expected one of upstream, split, redirect, respond, rate_limits, gather, by_model, files, got none"},
 		{route("respond: {status: 200}"), "got upstream and respond"},
 		{"routes: [{name: r, upstream: u}]", `upstream "u" does not exist`},
 		{route("limits: [x]"), `routes[0].limits[0] (route/r): limit "x" does not exist`},

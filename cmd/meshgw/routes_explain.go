@@ -20,11 +20,13 @@ func explainCommand() *cobra.Command {
 does not respond.
 
 With --tenant it shows the tenant's upstream and regions, or why the route rejects the
-tenant. It exits with 1 if there is no such tenant.`,
+tenant. It exits with 1 if there is no such tenant. With --model it shows the upstreams
+of a language model, in the order in which a request tries them.`,
 		Example: `  meshgw routes explain GET http://api.example.com/v1/orders -H "x-beta: 1"
   meshgw routes explain GET http://api.example.com/v1/orders --mesh
   meshgw routes explain GET /v1/orders --client 192.0.2.7
-  meshgw routes explain GET /v1/orders --tenant acme --mesh`,
+  meshgw routes explain GET /v1/orders --tenant acme --mesh
+  meshgw routes explain POST /v1/chat/completions --tenant acme --model large-1`,
 		Args: cobra.ExactArgs(2),
 	}
 	output := addOutputFlag(cmd, "text", "json")
@@ -32,9 +34,17 @@ tenant. It exits with 1 if there is no such tenant.`,
 	from := cmd.Flags().String("client", "",
 		"client `ADDRESS`, for routes that match on client_ip, and to decide during a trial which route table serves the request")
 	tenant := cmd.Flags().String("tenant", "", "`NAME` of the request's tenant, which can choose the upstream")
+	model := cmd.Flags().String("model", "", "`NAME` of the language model, for a route with by_model")
 	mesh := cmd.Flags().Bool("mesh", false, "query all nodes")
 	return withClient(cmd, func(client *api.Client, args []string) error {
-		q := api.ExplainRequest{Method: args[0], URL: args[1], Headers: *headers, Client: *from, Tenant: *tenant}
+		q := api.ExplainRequest{
+			Method:  args[0],
+			URL:     args[1],
+			Headers: *headers,
+			Client:  *from,
+			Tenant:  *tenant,
+			Model:   *model,
+		}
 		if *mesh {
 			return explainEverywhere(cmd.Context(), cmd.OutOrStdout(), client, q, output.value)
 		}

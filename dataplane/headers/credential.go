@@ -9,11 +9,12 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// goesToCredentialedUpstream reports whether a client's request is for an upstream with credentials. That includes a
-// request that goes through the gateway of another region, because only this node knows the route's API key headers.
-func goesToCredentialedUpstream(x *exchange.Exchange, e *endpoint.Endpoint) bool {
+// withholdsClientKey reports whether the upstream must not get the client's key, because it has credentials or is one of
+// the providers of by_model. That includes a request that goes through the gateway of another region, because only this
+// node knows the route's API key headers.
+func withholdsClientKey(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 	hasCredentials := e.Credential != nil || (e.Gateway != "" && x.Target.Upstream.Spec.Credentials != nil)
-	return hasCredentials && x.Forwarded == nil
+	return (hasCredentials || x.Route.RoutesByModel()) && x.Forwarded == nil
 }
 
 // removeClientCredentials removes Authorization and the route's API key headers from the lines at head[from:].

@@ -110,7 +110,7 @@ func (h *Writer) BuildRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 	fields, port := h.clientFields(x, e)
 	firstField := len(b)
 	b = h.appendClientFields(b, x, e, fields)
-	if goesToCredentialedUpstream(x, e) {
+	if withholdsClientKey(x, e) {
 		b = removeClientCredentials(b, firstField, x)
 	}
 	replaced := x.ReplacedHeaders

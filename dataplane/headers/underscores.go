@@ -50,7 +50,7 @@ func isImitation(x *exchange.Exchange, name []byte) bool {
 
 // imitatesCredential reports whether name imitates a header that an upstream with credentials must not get from a client.
 func imitatesCredential(x *exchange.Exchange, name []byte, e *endpoint.Endpoint) bool {
-	if !goesToCredentialedUpstream(x, e) {
+	if !withholdsClientKey(x, e) {
 		return false
 	}
 	carriesKey := func(a routetable.Auth) bool {

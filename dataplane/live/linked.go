@@ -119,11 +119,8 @@ func (p *Table) Linked(l *link.Header) *Upstream {
 	if u := p.UpstreamByName[string(l.Upstream)]; fits(u) {
 		return u
 	}
-	// Two cells can have the same URLs with other credentials, so neither may stand in for the other.
-	if rule := p.Compiled.CompiledRoute(
-		string(l.Route),
-	); rule != nil && l.Endpoints != 0 &&
-		!rule.Spec.RoutesByTenant() {
+	rule := p.Compiled.CompiledRoute(string(l.Route))
+	if rule != nil && l.Endpoints != 0 && rule.HasInterchangeableTargets() {
 		for _, target := range rule.Targets {
 			if u := p.UpstreamByName[target.Upstream.Name]; fits(u) {
 				return u

@@ -18,6 +18,7 @@ type Requests struct {
 	duration         *histograms
 	upstreamDuration *histograms
 	Retries          prometheus.Counter
+	Fallbacks        *prometheus.CounterVec // by route and upstream
 	Failovers        *prometheus.CounterVec // by upstream and both regions
 	RegionFull       *prometheus.CounterVec // by upstream and region
 	Forwarded        *prometheus.CounterVec // by upstream and region
@@ -65,6 +66,11 @@ func New(region string, reg prometheus.Registerer) *Requests {
 			"meshgw_retries_total",
 			"Retries, which are all attempts of a request except the first.",
 		).WithLabelValues(),
+		Fallbacks: counters(
+			"meshgw_model_fallbacks_total",
+			"Requests of a route with by_model that left this upstream for the next upstream of their model.",
+			"route", "upstream",
+		),
 		Failovers: counters(
 			"meshgw_failover_requests_total",
 			"Requests sent to another region.",
@@ -108,7 +114,7 @@ func New(region string, reg prometheus.Registerer) *Requests {
 		),
 	}
 	m.byName = []*prometheus.CounterVec{
-		m.requests, m.Failovers, m.RegionFull, m.Forwarded, m.Calls, m.Unanswered, m.Mirrored,
+		m.requests, m.Fallbacks, m.Failovers, m.RegionFull, m.Forwarded, m.Calls, m.Unanswered, m.Mirrored,
 	}
 	denied := counters(
 		"meshgw_denied_total",

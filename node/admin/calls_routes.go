@@ -169,6 +169,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 				admincalls.List("header", "A header of the request, as `NAME: VALUE`. You can repeat the parameter."),
 				admincalls.Text("client", "The client's IP address, which selects the route table during a trial."),
 				admincalls.Text("tenant", "The name of the request's tenant, which can choose the upstream."),
+				admincalls.Text("model", "The language model that the request names, for a route with `by_model`."),
 				admincalls.Mesh(),
 			},
 			Result: admincalls.OneOf{api.Explanation{}, api.MeshExplanation{}},

@@ -191,6 +191,7 @@ func (s *Server) explain(r *request) (any, error) {
 		Headers: r.Query.List("header"),
 		Client:  r.Query.Text("client"),
 		Tenant:  r.Query.Text("tenant"),
+		Model:   r.Query.Text("model"),
 	}
 	if r.Query.Bool("mesh") {
 		return s.routes.ExplainMesh(r.Context(), asked)

@@ -32,10 +32,23 @@ func (r *Routes) Explain(q api.ExplainRequest) (api.Explanation, error) {
 // ExplainBy is Explain by another table than the one in service.
 func (r *Routes) ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.Explanation, error) {
 	e, err := r.explainMatch(table, q)
-	if err == nil && q.Tenant != "" {
-		r.explainTenant(&e, table, q.Tenant)
+	if err != nil {
+		return e, err
 	}
-	return e, err
+	rule := table.CompiledRoute(e.Route)
+	var tenant *routetable.CompiledTenant
+	if q.Tenant != "" {
+		tenant = r.findTenant(table, rule, q.Tenant)
+		explainTenant(&e, rule, q.Tenant, tenant)
+	}
+	switch {
+	case rule == nil, q.Tenant != "" && tenant == nil:
+	case rule.RoutesByModel():
+		explainModel(&e, rule, q.Model, tenant)
+	case q.Model != "":
+		e.Why += "; the model does not matter, because the route has no by_model"
+	}
+	return e, nil
 }
 
 func (r *Routes) explainMatch(table *routetable.Table, q api.ExplainRequest) (api.Explanation, error) {

@@ -7,10 +7,9 @@ import (
 	"github.com/meshgw/meshgw/routetable"
 )
 
-// explainTenant adds what the route of e does with the requests of a tenant.
-func (r *Routes) explainTenant(e *api.Explanation, table *routetable.Table, name string) {
-	rule := table.CompiledRoute(e.Route)
-	t := r.findTenant(table, rule, name)
+// explainTenant adds what the route of e does with the requests of a tenant. rule is nil if no route matches, and t is
+// nil if no tenant has the name.
+func explainTenant(e *api.Explanation, rule *routetable.CompiledRoute, name string, t *routetable.CompiledTenant) {
 	e.Upstream = ""
 	if t == nil {
 		e.Tenant = &api.ExplainedTenant{Name: name, Unknown: true}

@@ -124,6 +124,8 @@ func commonActionText(rule *routetable.CompiledRoute) string {
 	switch route := rule.Spec; {
 	case route.Upstream != "":
 		return "upstream " + route.Upstream
+	case rule.RoutesByModel():
+		return "by model " + upstreamsOf(rule.Targets)
 	case len(route.Split) > 0:
 		var targets []string
 		for _, s := range route.Split {

@@ -96,6 +96,7 @@ func sampleDefaults() map[string][]string {
 		byNone: {
 			`upstream: other`, `split: {upstream: other, weight: 1}`, `redirect: {path: /other}`, `respond: {status: 204}`,
 			`files: {dir: /other}`, `gather: {name: b, path: /b}`, `rate_limits: true`,
+			`by_model: {model: a, upstreams: other}`,
 		},
 	}
 }

@@ -41,7 +41,7 @@ type entry struct {
 }
 
 func catalogue() []*entry {
-	return slices.Concat(matching(), actions(), guards(), authentication(), identities(), placements(), requestChanges(), responseChanges(), upstreams(), circumstances())
+	return slices.Concat(matching(), actions(), guards(), authentication(), identities(), placements(), models(), requestChanges(), responseChanges(), upstreams(), circumstances())
 }
 
 // asTenant sends a request through a trusted proxy, which names the user's tenant.

@@ -67,7 +67,7 @@ func (c *combination) host() string {
 // has reports whether the route has a key.
 func (c *combination) has(key string) bool { return c.route[key] != nil }
 
-func (c *combination) isProxied() bool { return c.has("upstream") || c.has("split") }
+func (c *combination) isProxied() bool { return c.has("upstream") || c.has("split") || c.has("by_model") }
 
 func (c *combination) uses(name string) bool {
 	return slices.ContainsFunc(c.entries, func(e *entry) bool { return e.Name == name })
@@ -129,7 +129,7 @@ func (c *combination) build(id string, variables []string) error {
 		c.route["satisfy"] = "all"
 	}
 	base := parse(expand(baseRoute))
-	if slices.ContainsFunc([]string{"split", "respond", "redirect", "files", "gather"}, c.has) {
+	if slices.ContainsFunc([]string{"split", "respond", "redirect", "files", "gather", "by_model"}, c.has) {
 		delete(base, "upstream")
 	}
 	addDefaults(c.route, base)

@@ -82,7 +82,11 @@ func (p *probe) stranger(guard *entry, resource string) *request {
 func (p *probe) get(resource string) *exchange { return p.send(p.request(resource)) }
 
 func (p *probe) send(r *request) *exchange {
+	if p.has("by_model") {
+		r = asModelCall(r)
+	}
 	x := p.mesh.client.send(p.mesh.t.Context(), p.host(), r)
+	x.Body = withoutModelCall(x.Body)
 	p.exchanges = append(p.exchanges, x)
 	return x
 }

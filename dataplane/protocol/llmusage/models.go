@@ -23,6 +23,13 @@ type furtherModels struct {
 // is empty or too long, or that there are too many names.
 func (r *Request) FurtherModels() []string { return r.further.names }
 
+// HasAmbiguousModel reports whether the body has the key "model", in any case, but does not name one model by it.
+func (r *Request) HasAmbiguousModel() bool { return r.models > 1 || (r.models == 1 && r.model == "") }
+
+// HasForeignSyntax reports whether the body has something that only a lenient parser accepts, such as a comment or
+// single quotes. Such a parser may find other keys than Request does.
+func (r *Request) HasForeignSyntax() bool { return r.isForeign }
+
 // beginMember is called with each key of the body.
 func (f *furtherModels) beginMember(key string) {
 	isFallbacks := strings.EqualFold(key, "fallbacks")

@@ -17,6 +17,7 @@ type Request struct {
 	scanned   int64
 	depth     int
 	isInvalid bool // the body is not one JSON object
+	isForeign bool // see HasForeignSyntax
 	isClosed  bool // the outermost object has ended
 
 	state      state  // betweenEvents outside a token, or inString, inEscape or inNumber, which includes true, false and null
@@ -130,7 +131,7 @@ func (r *Request) UsageEdit() (edit Edit, ok bool) {
 
 const includeUsage = `"include_usage":true`
 
-func isInLiteral(c byte) bool { return isBase64(c) || c == '.' }
+func isInLiteral(c byte) bool { return (isBase64(c) && c != '/') || c == '.' }
 
 func (r *Request) keep(text []byte) {
 	r.token = append(r.token, text[:min(len(text), longestToken-len(r.token))]...)
@@ -172,6 +173,8 @@ func (r *Request) scanStructure(c byte) {
 		r.beginToken(inString, c)
 	case isInLiteral(c):
 		r.beginToken(inNumber, c)
+	case c != ',' && c != ':':
+		r.isForeign = true
 	}
 }
 

@@ -38,10 +38,11 @@ const (
 	FileNotFound             // The static file does not exist, or the route does not serve files with such a name. The field `detail` of the response gives the reason.
 	FileUnreadable           // The node cannot read a static file, and its log gives the reason. The status is 403 if the node lacks permission, and 503 if the route's directory is unavailable.
 	LoginFailed              // A login at an OpenID Connect provider could not be completed, and `detail` has the reason. The status is 400 if the browser's answer is wrong, and 403 if the provider has refused the user.
-	PlanNotAllowed           // The route's `plans` do not list the plan of the request's tenant. `meshgw tenant show` gives the plan of a stored tenant.
+	PlanNotAllowed           // The `plans` of the route, or of the model's entry in `by_model`, do not list the plan of the request's tenant. `meshgw tenant show` gives the plan of a stored tenant.
 	TenantSuspended          // The credentials belong to a suspended tenant. `meshgw tenant resume` ends the suspension.
 	NoUpstreamForTenant      // The route's `cell_upstreams` do not list the tenant's cell, or the route has no upstream for its plan. `meshgw routes explain --tenant` shows the reason.
 	ScopeNotAllowed          // The API key has scopes, and the route lists none of them. The field `detail` of the response names the route's scopes, and `meshgw tenant show` those of the key.
+	ModelNotFound            // No entry of the route's `by_model` matches a model that the request names. `meshgw routes explain --model` shows the entry for a model.
 )
 
 // String returns the code as users see it; empty for NoError.
@@ -77,6 +78,7 @@ var names = [...]string{
 	TenantSuspended:     "tenant_suspended",
 	NoUpstreamForTenant: "no_upstream_for_tenant",
 	ScopeNotAllowed:     "scope_not_allowed",
+	ModelNotFound:       "model_not_found",
 }
 
 // Status returns the default HTTP status for c. An error may have a more specific one, as 405 and
@@ -85,7 +87,7 @@ func (c Code) Status() int {
 	switch c {
 	case NoError:
 		return 200
-	case NoRoute, FileNotFound:
+	case NoRoute, FileNotFound, ModelNotFound:
 		return 404
 	case FileUnreadable:
 		return 500
@@ -113,7 +115,7 @@ func (c Code) Status() int {
 // maps the HTTP status to.
 func (c Code) GRPCStatus() grpc.Status {
 	switch c {
-	case NoRoute, FileNotFound:
+	case NoRoute, FileNotFound, ModelNotFound:
 		return grpc.Unimplemented
 	case Denied, PlanNotAllowed, ScopeNotAllowed, TenantSuspended:
 		return grpc.PermissionDenied
@@ -176,6 +178,22 @@ func Invalid(status int, detail string) *Error {
 
 // AppendBody appends the body of the response (RFC 9457).
 func (r Error) AppendBody(dst []byte, requestID []byte) []byte {
+	dst = append(r.appendUpToError(dst), '"')
+	dst = append(dst, r.Code.String()...)
+	return appendRequestID(append(dst, '"'), requestID)
+}
+
+// AppendModelBody is like AppendBody, but the member "error" is an object, whose message the SDKs of OpenAI and
+// Anthropic show.
+func (r Error) AppendModelBody(dst []byte, requestID []byte) []byte {
+	dst = appendQuoted(append(r.appendUpToError(dst), `{"type":`...), r.Code.String())
+	dst = appendQuoted(append(dst, `,"code":`...), r.Code.String())
+	dst = appendQuoted(append(dst, `,"message":`...), r.Detail)
+	return appendRequestID(append(dst, '}'), requestID)
+}
+
+// appendUpToError appends the body up to the value of "error".
+func (r Error) appendUpToError(dst []byte) []byte {
 	status := r.StatusCode()
 	dst = append(dst, `{"type":"about:blank","title":"`...)
 	dst = append(dst, http.StatusText(status)...)
@@ -186,9 +204,12 @@ func (r Error) AppendBody(dst []byte, requestID []byte) []byte {
 	if r.LoginURL != "" {
 		dst = appendQuoted(append(dst, `,"login_url":`...), r.LoginURL)
 	}
-	dst = append(dst, `,"error":"`...)
-	dst = append(dst, r.Code.String()...)
-	dst = append(dst, `","request_id":"`...)
+	return append(dst, `,"error":`...)
+}
+
+// appendRequestID appends the rest of the body after the value of "error".
+func appendRequestID(dst, requestID []byte) []byte {
+	dst = append(dst, `,"request_id":"`...)
 	dst = append(dst, requestID...)
 	return append(dst, "\"}\n"...)
 }

@@ -60,8 +60,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	if x.Upgrade != nil {
 		fw.awaitFirstCheck(x)
 	}
-	u := x.Target.Upstream
-	if u == nil { // this share of the split has a response of its own
+	if x.Target.Upstream == nil { // this share of the split has a response of its own
 		x.Route = x.Target.Rule
 		x.Target = nil
 		return true
@@ -80,6 +79,16 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	if x.Body != nil && !reserveForUpload(x) {
 		return x.Result.Reject(exchange.OutOfMemory())
 	}
+	hasResponse := fw.tryTarget(x)
+	for x.Target.Fallback != nil && fw.fallBack(x, hasResponse) {
+		hasResponse = fw.tryTarget(x)
+	}
+	return hasResponse && fw.acceptResponse(x)
+}
+
+// tryTarget makes all attempts at the upstream of x.Target. It rejects the request unless the last attempt has a response.
+func (fw *Forwarder) tryTarget(x *exchange.Exchange) (hasResponse bool) {
+	u := x.Target.Upstream
 	fw.Regions.Wake(u)
 	fw.chooseSticky(x)
 	if !x.Target.Upstream.ServesRegions(x.Regions) {
@@ -122,7 +131,7 @@ func (fw *Forwarder) Forward(x *exchange.Exchange) bool {
 	return fw.attemptAll(x, fw.admit(x, e, now), now)
 }
 
-// attemptAll makes the attempt that was admitted at now, and then the retries.
+// attemptAll makes the attempt that was admitted at now, and then the retries. Its result is that of tryTarget.
 func (fw *Forwarder) attemptAll(x *exchange.Exchange, a admission, now time.Time) bool {
 	for ; a.endpoint != nil; now = time.Now() {
 		x.Attempt.Claim = a.slot.Claim()
@@ -130,11 +139,12 @@ func (fw *Forwarder) attemptAll(x *exchange.Exchange, a admission, now time.Time
 		if a.slot.IsHeld() {
 			a.slot.Release(r.endedAt, r.held, r.signal)
 		}
+		x.Attempt.IsInDoubt = x.Attempt.IsInDoubt || r.leavesDoubt()
 		next, lacksRoom := fw.nextAttempt(x, &r)
 		recordResult(x, &r, a.endpoint, next.endpoint)
 		switch {
 		case r.hasResponse && next.endpoint == nil: // also if no region has room for a retry
-			return fw.acceptResponse(x)
+			return true
 		case r.hasResponse:
 			fw.discardResponse(x)
 		case next.endpoint == nil && (r.wasSent() || !lacksRoom):

@@ -112,12 +112,14 @@ func (fw *Forwarder) ignoredBodyFailure(x *exchange.Exchange) record {
 }
 
 // newUpload returns the state of an upload that begins now. It keeps a whole body if another attempt may need it: the
-// request may be repeated, the endpoint may reject an edit, or it can say that it has not processed the request.
+// request may be repeated or fall back, the endpoint may reject an edit, or it can say that it has not processed the
+// request.
 func newUpload(x *exchange.Exchange) *exchange.Upload {
 	held := x.HeldBody()
 	if held.IsWhole() {
 		e := x.Attempt.Endpoint
-		held.Keep(x.IsIdempotent() || x.IsEdited() || e.HTTP2 != nil || e.Gateway != "")
+		mayRepeat := x.IsIdempotent() || x.IsEdited() || fallbackOf(x) != nil
+		held.Keep(mayRepeat || e.HTTP2 != nil || e.Gateway != "")
 	}
 	return &exchange.Upload{Done: make(chan struct{}), IsFromMemory: held.IsWhole()}
 }

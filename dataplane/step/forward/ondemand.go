@@ -133,9 +133,8 @@ func nextVersion(table *live.Table, x *exchange.Exchange) *live.Upstream {
 	if old.OnDemand == nil {
 		return table.Renamed(old)
 	}
-	// An on-demand upstream has a new state under a new name. Two cells can have the same URLs, so neither may stand in
-	// for the other.
-	if rule := table.Compiled.CompiledRoute(x.Route.Name); rule == nil || rule.Spec.RoutesByTenant() {
+	// An on-demand upstream has a new state under a new name.
+	if rule := table.Compiled.CompiledRoute(x.Route.Name); rule == nil || !rule.HasInterchangeableTargets() {
 		return nil
 	}
 	return renamedUpstream(table, x)

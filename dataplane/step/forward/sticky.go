@@ -16,9 +16,10 @@ import (
 // end no session.
 
 // chooseSticky finds the endpoint of the client's session, which also decides between the upstreams of a split. For a
-// forwarded request, the other gateway has chosen the upstream. No session overrules the upstream of a tenant.
+// forwarded request, the other gateway has chosen the upstream. No session overrules the upstream of a tenant or of
+// a model.
 func (fw *Forwarder) chooseSticky(x *exchange.Exchange) {
-	if own, _ := x.Route.TargetFor(x.Tenant); own != nil || x.Forwarded != nil {
+	if own, _ := x.Route.TargetFor(x.Tenant); own != nil || x.Forwarded != nil || x.Route.RoutesByModel() {
 		x.StickyEndpoint = fw.sessionEndpoint(x, x.Target.Upstream)
 		return
 	}

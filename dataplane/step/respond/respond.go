@@ -177,14 +177,25 @@ func (rs *Responder) errorBody(
 		}
 	}
 	kind := "application/problem+json"
-	if page != nil && page.IsInline() {
+	switch {
+	case page != nil && page.IsInline():
 		kind = page.ContentType
 		x.Scratch.ErrorBody = rs.Headers.AppendParts(x.Scratch.ErrorBody[:0], x, page.Body)
-	} else {
+	case servesModels(x):
+		x.Scratch.ErrorBody = x.Result.Problem.AppendModelBody(x.Scratch.ErrorBody[:0], x.RequestID)
+	default:
 		x.Scratch.ErrorBody = x.Result.Problem.AppendBody(x.Scratch.ErrorBody[:0], x.RequestID)
 	}
 	fields = message.Append(x.Scratch.ErrorFields[:0], "content-type", message.UnsafeBytes(kind))
 	return fields, x.Scratch.ErrorBody
+}
+
+// servesModels reports whether the client has called a route for language models, at this gateway or at another.
+func servesModels(x *exchange.Exchange) bool {
+	if x.Forwarded != nil {
+		return x.ForwarderRule != nil && x.ForwarderRule.ServesModels()
+	}
+	return x.Route != nil && x.Route.ServesModels()
 }
 
 // SendLocal sends a response of the gateway itself that is not an error.

@@ -8,8 +8,9 @@ import { isFailing } from "./harm.js";
 const noticeableShare = 0.01; // of failed requests; a large service always has a few errors
 
 // upstreamsOf returns the names of all upstreams to which a route can send a request.
-export function upstreamsOf({ upstream, split = [], plan_upstreams: byPlan = {}, cell_upstreams: byCell = {} }) {
+export function upstreamsOf({ upstream, split = [], plan_upstreams: byPlan = {}, cell_upstreams: byCell = {}, by_model: byModel = [] }) {
   const names = [upstream, ...split.map((share) => share.upstream), ...Object.values(byPlan), ...Object.values(byCell)];
+  names.push(...byModel.flatMap((entry) => entry.upstreams));
   return [...new Set(names.filter(Boolean))];
 }
 

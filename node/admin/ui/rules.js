@@ -30,12 +30,13 @@ function targetOf(route) {
   return split.flatMap((s, i) => [i > 0 ? ", " : "", nameOf(s), ` ${percent((s.weight ?? 0) / (whole || 1))}`]);
 }
 
-function actionOf({ redirect, respond, files, gather, rate_limits: rateLimits, cell_upstreams: byCell, plan_upstreams: byPlan }) {
+function actionOf({ redirect, respond, files, gather, rate_limits: rateLimits, cell_upstreams: byCell, plan_upstreams: byPlan, by_model: byModel }) {
   if (redirect) return `redirect ${redirect.status ?? 302}`;
   if (files) return `files in ${files.dir}`;
   if (respond) return `response ${respond.status}`;
   if (gather) return `gather ${several(gather.length, "part")}`;
   if (rateLimits) return "rate limit service";
+  if (byModel) return "the model's upstream";
   if (byCell || byPlan) return "the tenant's upstream";
   return "?";
 }

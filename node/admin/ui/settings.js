@@ -7,7 +7,7 @@ const steps = [
   ["Match", ["listeners", "tls", "allow_http", "hosts", "match", "precedence", "encoded_slashes", "leading_slashes"]],
   ["Check access", ["priority", "deny", "allow", "cors", "max_body", "auth", "satisfy", "tenants", "plans"]],
   ["Apply limits", ["limits"]],
-  ["Run the action", ["files", "cache", "redirect", "respond", "rate_limits", "gather", "cell_upstreams", "plan_upstreams", "split", "upstream"]],
+  ["Run the action", ["files", "cache", "redirect", "respond", "rate_limits", "gather", "cell_upstreams", "plan_upstreams", "by_model", "split", "upstream"]],
   ["Send the request", ["buffer_body", "upgrade", "rewrite", "underscores_in_headers", "webdav_destination", "request_headers", "mirror", "mirrors", "timeouts", "retries"]],
   ["Send the response", ["accel_redirect", "error_pages", "response_location", "response_cookies", "response_headers", "compress"]],
   ["Write the log", ["access_log"]],
