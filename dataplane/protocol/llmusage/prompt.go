@@ -137,24 +137,30 @@ type escapes struct {
 // scan is like next for each byte of text, and returns the sum.
 func (e *escapes) scan(text []byte) (saved int64) {
 	for len(text) > 0 {
-		if e.length == 0 {
-			start := bytes.IndexByte(text, '\\')
-			if start < 0 {
-				break
+		read := 1
+		switch {
+		case e.length == 0 && text[0] != '\\':
+			if read = bytes.IndexByte(text, '\\'); read < 0 {
+				return saved
 			}
-			text = text[start+1:]
-			e.length = 1
-			continue
+		case e.length > 0, len(text) < unicodeEscape: // the escape may span two pieces
+			saved += e.next(text[0])
+		case text[1] == 'u':
+			saved += savedBy(digit(text[2])<<12 | digit(text[3])<<8 | digit(text[4])<<4 | digit(text[5]))
+			read = unicodeEscape
+		default:
+			saved++
+			read = len(`\n`)
 		}
-		saved += e.next(text[0])
-		text = text[1:]
+		text = text[read:]
 	}
 	return saved
 }
 
+const unicodeEscape = len(`\u0000`)
+
 // next reads a byte. If that ends an escape, it returns by how many bytes the escape is longer than its text.
 func (e *escapes) next(c byte) (saved int64) {
-	const unicodeEscape = len(`\u0000`)
 	switch {
 	case e.length == 0:
 		if c == '\\' {
@@ -167,17 +173,25 @@ func (e *escapes) next(c byte) (saved int64) {
 	case e.length == 1:
 		e.code = 0
 	default:
-		e.code = e.code<<4 | rune((c&0xf+9*(c>>6))&0xf) // the value of a hexadecimal digit
+		e.code = e.code<<4 | digit(c)
 	}
 	e.length++
 	if e.length < unicodeEscape {
 		return 0
 	}
 	e.length = 0
-	if utf16.IsSurrogate(e.code) {
+	return savedBy(e.code)
+}
+
+// digit returns the value of a hexadecimal digit.
+func digit(c byte) rune { return rune((c&0xf + 9*(c>>6)) & 0xf) }
+
+// savedBy returns by how many bytes the escape of a UTF-16 code unit is longer than its part of the text in UTF-8.
+func savedBy(code rune) int64 {
+	if utf16.IsSurrogate(code) {
 		return int64(unicodeEscape - utf8.UTFMax/2)
 	}
-	return int64(unicodeEscape - utf8.RuneLen(e.code))
+	return int64(unicodeEscape - utf8.RuneLen(code))
 }
 
 // isBase64 reports whether c is in the standard or in the URL-safe alphabet.

@@ -137,24 +137,34 @@ func (r *Request) keep(text []byte) {
 	r.token = append(r.token, text[:min(len(text), longestToken-len(r.token))]...)
 }
 
-// scanString reads up to the next quote. It looks at no other byte than the backslashes before that, because strings
-// make up nearly all of a large request.
-func (r *Request) scanString(piece []byte) int {
-	text, _, hasQuote := bytes.Cut(piece, []byte{'"'})
-	endsInEscape := (len(text)-len(bytes.TrimRight(text, `\`)))%2 == 1
-	if !hasQuote {
-		r.keep(piece)
-		if endsInEscape {
-			r.state = inEscape
+// scanString looks only at quotes and at the backslashes before them, because strings make up nearly all of a large
+// request.
+func (r *Request) scanString(piece []byte) (read int) {
+	for {
+		quote := bytes.IndexByte(piece[read:], '"')
+		if quote < 0 {
+			break
 		}
-		return len(piece)
+		read += quote + 1
+		if !endsInEscape(piece[:read-1]) {
+			r.keep(piece[:read])
+			r.endToken(r.scanned + int64(read))
+			return read
+		}
 	}
-	read := len(text) + 1
-	r.keep(piece[:read])
-	if !endsInEscape {
-		r.endToken(r.scanned + int64(read))
+	r.keep(piece)
+	if endsInEscape(piece) {
+		r.state = inEscape
 	}
-	return read
+	return len(piece)
+}
+
+// endsInEscape reports whether text ends with an odd number of backslashes.
+func endsInEscape(text []byte) (isOdd bool) {
+	for i := len(text) - 1; i >= 0 && text[i] == '\\'; i-- {
+		isOdd = !isOdd
+	}
+	return isOdd
 }
 
 // scanStructure reads a byte outside strings and literals.
