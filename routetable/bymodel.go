@@ -90,7 +90,8 @@ func (r *CompiledRoute) whyModelUnserved(t *CompiledTenant) string {
 
 // ServesModelIn reports whether an upstream of an entry may get the requests of a tenant with these regions.
 func (r *CompiledRoute) ServesModelIn(m *CompiledModel, regions RegionSet) bool {
-	return slices.ContainsFunc(r.Targets[m.First:m.End], func(t Target) bool { return t.Upstream.ServesRegions(regions) })
+	serves := func(t Target) bool { return t.Upstream.ServesRegions(regions) }
+	return slices.ContainsFunc(r.Targets[m.First:m.End], serves)
 }
 
 // compileModels compiles by_model. addTarget appends an upstream to r.Targets, if it exists.

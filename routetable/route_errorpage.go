@@ -137,7 +137,7 @@ func errorPageKeywords() []string {
 		"bad_request", "too_large", "denied", "unauthenticated", "quota_exceeded", "concurrency_exceeded", "overloaded",
 		"no_healthy_upstream", "circuit_open", "pending_full", "connect_failure", "upstream_timeout", "upstream_reset",
 		"redirect_loop", "file_not_found", "file_unreadable", "login_failed", "plan_not_allowed", "tenant_suspended",
-		"no_upstream_for_tenant", "scope_not_allowed", MonthUsedUp,
+		"no_upstream_for_tenant", "scope_not_allowed", "model_not_found", MonthUsedUp,
 	}
 }
 

@@ -26,6 +26,9 @@ type entry struct {
 	// same value are not combined.
 	Provides string
 
+	// Excludes names the entries that this entry is not combined with, because it rules out the requests of their effects.
+	Excludes []string
+
 	Credentials func(p *probe, r *request) // adds what r.user needs to be admitted
 
 	// NeedsTenant means that a user who authenticates by the method of another entry also needs a tenant.

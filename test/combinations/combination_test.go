@@ -67,7 +67,9 @@ func (c *combination) host() string {
 // has reports whether the route has a key.
 func (c *combination) has(key string) bool { return c.route[key] != nil }
 
-func (c *combination) isProxied() bool { return c.has("upstream") || c.has("split") || c.has("by_model") }
+func (c *combination) isProxied() bool {
+	return c.has("upstream") || c.has("split") || c.has("by_model")
+}
 
 func (c *combination) uses(name string) bool {
 	return slices.ContainsFunc(c.entries, func(e *entry) bool { return e.Name == name })
@@ -117,7 +119,7 @@ func (c *combination) build(id string, variables []string) error {
 		if e.OtherUpstream != "" {
 			c.upstreams = append(c.upstreams, parse(expand(e.OtherUpstream)))
 		}
-		if e.Provides != "" && provided[e.Provides] {
+		if (e.Provides != "" && provided[e.Provides]) || slices.ContainsFunc(e.Excludes, c.uses) {
 			return errConflict
 		}
 		provided[e.Provides] = true

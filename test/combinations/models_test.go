@@ -16,6 +16,8 @@ func models() []*entry {
 		Name:    "by-model",
 		Feature: "by_model",
 		Route:   `by_model: [{model: "small*", upstreams: [$UPSTREAM, $UPSTREAM2]}, {model: large, upstreams: [$UPSTREAM2]}]`,
+		// These need a request without JSON, or count the bytes of their own body.
+		Excludes: []string{"websocket", "grpc", "grpc-web", "part", "forward-send-body", "buffer-body"},
 		Effect: func(p *probe) {
 			isAtSecond := func(line logLine) bool { return line.Upstream == p.id+".b" }
 			p.logged(p.send(p.request("echo").post(`{"model":"large"}`, false)), "the model's upstream", isAtSecond)

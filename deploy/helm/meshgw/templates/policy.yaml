@@ -654,7 +654,7 @@ spec:
                             Allowed: statuses, `4xx`, `5xx`, error codes or `month_used_up`.
                             Default: all errors.'
                           items:
-                            pattern: ^([45]([0-9]{2}|xx)|bad_request|too_large|denied|unauthenticated|quota_exceeded|concurrency_exceeded|overloaded|no_healthy_upstream|circuit_open|pending_full|connect_failure|upstream_timeout|upstream_reset|redirect_loop|file_not_found|file_unreadable|login_failed|plan_not_allowed|tenant_suspended|no_upstream_for_tenant|month_used_up)$
+                            pattern: ^([45]([0-9]{2}|xx)|bad_request|too_large|denied|unauthenticated|quota_exceeded|concurrency_exceeded|overloaded|no_healthy_upstream|circuit_open|pending_full|connect_failure|upstream_timeout|upstream_reset|redirect_loop|file_not_found|file_unreadable|login_failed|plan_not_allowed|tenant_suspended|no_upstream_for_tenant|scope_not_allowed|model_not_found|month_used_up)$
                             type: string
                           type: array
                         source:
