@@ -22,6 +22,14 @@ func (l *Limiter) Count(limit *quota.Limit, k quota.Key, amount int64) {
 	l.state.books.Count(limit, k, amount)
 }
 
+// CountEstimate implements billing.Limiter.
+func (l *Limiter) CountEstimate(limit *quota.Limit, k quota.Key, amount int64) {
+	l.state.books.CountEstimate(limit, k, amount)
+}
+
+// NoteUsedUp implements billing.Limiter.
+func (l *Limiter) NoteUsedUp(k quota.Key) { l.state.books.NoteUsedUp(k) }
+
 // Note implements billing.Limiter.
 func (l *Limiter) Note(k quota.Key, terms billing.Terms) { l.state.books.Note(k, terms) }
 

@@ -18,6 +18,7 @@ func (s *schema) statements(t *testing.T) {
 	}
 	sheet.Add(statement.Heading{Terms: terms, Key: 3, Reset: 1, Reconstructed: true, Note: "accepted"}, 4)
 	sheet.Sums[ledger.Slot{Key: 3, Reset: 1}] = 70
+	sheet.Estimates[ledger.Slot{Key: 3, Reset: 1}] = 20
 	sheet.Extras[3] = ledger.Extra{Amount: 5000, Version: 1}
 	sheet.Gap = "unknown"
 	m := s.decode(t, "Sheet", sheet.Encode())

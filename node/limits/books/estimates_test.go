@@ -32,7 +32,9 @@ func TestEachRowHasTheEstimatedPartOfItsOwnUse(t *testing.T) {
 	must(t, err)
 	merged := statement.NewSheet(january)
 	merged.Merge(stored)
-	for name, sheet := range map[string]*statement.Sheet{"whole": whole, "own": own, "closed": merged} {
+	indexed, err := statement.ReadIndex(january, bytes.NewReader(merged.Index()), statement.Selection{Tenant: "acme"})
+	must(t, err)
+	for name, sheet := range map[string]*statement.Sheet{"whole": whole, "own": own, "closed": indexed} {
 		if rows := sheet.Bill().Rows; len(rows) != 2 || rows[0].Estimated != 20 || rows[1].Estimated != 4 {
 			t.Errorf("the %s sheet has the rows %+v, want the estimates 20 and 4", name, rows)
 		}
