@@ -1,5 +1,7 @@
 package llmusage
 
+import "bytes"
+
 // MaxCount is the largest value of one count. A larger number is read as this one, so that sums cannot overflow.
 const MaxCount = 1 << 40
 
@@ -18,6 +20,8 @@ const (
 	messageObject // "message" in the first event of Anthropic's stream
 	usageObject
 	earlyUsageObject // the usage in a messageObject, which is sent before the output exists
+	turnObject       // "turn" in an event of OpenAI's agents
+	turnUsageObject  // the usage of a turn, which includes subagents, unlike the usage of its event
 	choicesArray
 	iterationsArray // the iterations in a usage of Anthropic
 	iterationObject
@@ -36,12 +40,15 @@ const (
 	usageKey
 	responseKey
 	messageKey
+	turnKey
 	choicesKey
 	iterationsKey
 	detailsKey
 	timingsKey
 	backgroundKey
 	modelKey
+	stepModelKey // the model of an iteration
+	breakdownKey // has parts of counts that are read elsewhere
 	errorKey
 	typeKey
 	textKey  // holds output, in any object
@@ -56,6 +63,7 @@ const (
 	output
 	thoughts
 	total
+	unreadCount  // an unknown count of tokens in a usage
 	countedInput // the result of an operation that only counts tokens
 	geminiTotal  // the only count when a cache is created
 	cachedPart   // is included in the other counts of the input, unlike cacheReadInput
@@ -115,7 +123,16 @@ func (o object) key(name []byte) key {
 		case "predicted_n":
 			return timedOutput
 		}
-	case usageObject, earlyUsageObject, iterationObject:
+	case turnObject:
+		if string(name) == "usage" {
+			return usageKey
+		}
+	case iterationObject:
+		if string(name) == "model" {
+			return stepModelKey
+		}
+		return countKey(name)
+	case usageObject, earlyUsageObject, turnUsageObject:
 		return countKey(name)
 	case otherObject, choicesArray, iterationsArray:
 	}
@@ -134,6 +151,8 @@ func eventKey(name []byte) key {
 		return choicesKey
 	case "message":
 		return messageKey
+	case "turn":
+		return turnKey
 	case "prompt_eval_count":
 		return wholeInput
 	case "eval_count":
@@ -186,6 +205,18 @@ func countKey(name []byte) key {
 	return otherKey
 }
 
+// unknownUsageKey returns the meaning of a key that is at any depth of a usage, and belongs to no known format.
+func unknownUsageKey(name []byte) key {
+	hasSuffix := func(suffix string) bool { return bytes.HasSuffix(name, []byte(suffix)) }
+	switch {
+	case hasSuffix("tokens"), hasSuffix("TokenCount"):
+		return unreadCount
+	case hasSuffix("details"), hasSuffix("Details"), string(name) == "cache_creation":
+		return breakdownKey
+	}
+	return otherKey
+}
+
 // child returns the role of the object that is the value of k in o, or an element of o.
 func (o object) child(k key) object {
 	switch {
@@ -193,6 +224,10 @@ func (o object) child(k key) object {
 		return iterationObject
 	case k == usageKey && o == messageObject:
 		return earlyUsageObject
+	case k == usageKey && o == turnObject:
+		return turnUsageObject
+	case k == turnKey:
+		return turnObject
 	case k == usageKey:
 		return usageObject
 	case k == responseKey, o == choicesArray:

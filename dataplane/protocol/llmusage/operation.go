@@ -15,6 +15,7 @@ const (
 	Free                          // runs no model, or is free of charge
 	Update                        // changes or cancels an earlier call, and repeats the usage of that call
 	Conversation                  // only stores data at OpenAI, but runs a model at Mistral, so the body decides
+	Embedding                     // a paid operation without output
 )
 
 // The patterns match the end of a path, because providers and proxies put different prefixes before it.
@@ -35,8 +36,9 @@ var (
 		`api/(show|pull|push|create|copy|blobs/[^/]+)`,
 	))
 	updatePath = regexp.MustCompile(pathEnding(
-		`cancel`, `[^/]+:cancel`, `chat/completions/chatcmpl-[\w-]+`, `runs/run_[\w-]+`,
+		`cancel`, `[^/]+:cancel`, `chat/completions/chatcmpl-[\w-]+`, `runs/run_[\w-]+`, `agents/sessions/[\w-]+`,
 	))
+	embeddingPath    = regexp.MustCompile(pathEnding(`embed(dings?)?`, `[^/]+:(embedContent|batchEmbedContents)`))
 	conversationPath = regexp.MustCompile(pathEnding(`conversations(/conv_[\w-]+)?`))
 
 	// modelInPath finds the model of Gemini, the deployment of Azure, or the model of Bedrock.
@@ -61,6 +63,8 @@ func OperationAt(path string) Operation {
 		return Update
 	case conversationPath.MatchString(path):
 		return Conversation
+	case embeddingPath.MatchString(path):
+		return Embedding
 	}
 	return Paid
 }

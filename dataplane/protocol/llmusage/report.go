@@ -1,6 +1,9 @@
 package llmusage
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // Usage is the number of tokens in a request and in its response.
 type Usage struct {
@@ -22,16 +25,18 @@ type report struct {
 	textBytes, deltaBytes int64 // the length of the output in the strings of textKey and of deltaKey
 	otherBytes            int64 // the length of all other strings, except in events that match the template
 
-	// iterations is the sum of the last iterationsArray. It includes compaction and advisors, which Anthropic leaves
-	// out of the other counts.
-	iterations       Usage
-	hasNewIterations bool // the next count of an iteration begins a new sum, because a stream may repeat the array
+	iterations iterations
+	unread     unreadCounts
+
+	isNewUsage   bool // a usage has begun, and has had no count yet
+	hasTurnUsage bool // the current event has had a turnUsageObject with a count
 
 	model    [longestModel]byte // the first model that the response has named
 	modelLen int
 
 	isBackground bool
 	hasError     bool
+	hasLastEvent bool
 }
 
 // Model returns the model that the response names, or the empty string.
@@ -42,6 +47,31 @@ func (r *report) IsEventStream() bool { return r.isEventStream }
 
 // IsBackground reports whether, according to the first event, the model keeps working after the response has ended.
 func (r *report) IsBackground() bool { return r.isBackground }
+
+// HasError reports whether the response has reported an error.
+func (r *report) HasError() bool { return r.hasError }
+
+// Steps returns the parts of the usage that other models have run than the model of the response.
+func (r *report) Steps() []Step {
+	return slices.DeleteFunc(slices.Clone(r.iterations.byModel), func(s Step) bool {
+		return s.Model != "" && s.Model == string(r.model[:r.modelLen])
+	})
+}
+
+// UnreadTokens returns the sum of the counts in the last usage whose meaning is unknown. Usage does not include them.
+func (r *report) UnreadTokens() int64 {
+	return r.unread.sumAbove(max(r.counts[total], r.counts[geminiTotal]))
+}
+
+// HasFinalUsage reports whether the response has said how much output it has had. isComplete is as for Usage.
+func (r *report) HasFinalUsage(isComplete bool) bool {
+	output := r.reportedUsage().Output
+	// Clients may hang up as soon as they have the last event, before the body has ended. In Anthropic's stream,
+	// one more event follows the usage.
+	hasJustReported := output > 0 && r.events-r.reported <= 1
+	lacksOutput := output == 0 && r.deltaBytes+r.textBytes > 0 && r.events > 1
+	return r.reported > 0 && !lacksOutput && (isComplete || hasJustReported)
+}
 
 // Usage returns the usage so far. isComplete says that the whole body was scanned.
 //
@@ -57,12 +87,7 @@ func (r *report) Usage(isComplete bool, estimatedInput int64) Usage {
 	if u == (Usage{}) && (hasOnlyCounted || hasOnlyFailed) {
 		return u
 	}
-	// Clients may hang up as soon as they have the last event, before the body has ended. In Anthropic's stream,
-	// one more event follows the usage.
-	hasJustReported := u.Output > 0 && r.events-r.reported <= 1
-	lacksOutput := u.Output == 0 && hasText && r.events > 1
-	wasCutOff := !isComplete && !hasJustReported
-	if r.reported == 0 || lacksOutput || wasCutOff {
+	if !r.HasFinalUsage(isComplete) {
 		u.Output = max(u.Output, r.events, outputBytes/bytesPerToken)
 		if r.isBackground {
 			u.Output = max(u.Output, ExpectedOutput)
@@ -93,17 +118,22 @@ func (r *report) reportedUsage() Usage {
 	if c[wholeInput] == 0 { // a proxy that translates between the APIs may report both forms
 		u.Input += c[uncachedInput] + c[cacheReadInput] + c[cacheWriteInput]
 	}
-	if u.Input == 0 { // some APIs for embeddings report only the total
-		u.Input = max(0, c[total]-u.Output)
+	sum := c[total]
+	if u != (Usage{}) || c[cachedPart] > 0 {
+		sum = max(sum, c[geminiTotal])
 	}
-	u.Output = max(u.Output, c[total]-u.Input) // some providers count reasoning only in the total
+	if u.Input == 0 { // some APIs for embeddings report only the total
+		u.Input = max(0, sum-u.Output)
+	}
+	u.Output = max(u.Output, sum-u.Input) // some providers count reasoning only in the total
 	u.Cached = max(c[cacheReadInput], c[cachedPart])
 	u.CacheWrite = max(c[cacheWriteInput], c[writtenPart])
+	steps := &r.iterations.sum
 	switch {
-	case r.iterations.Input > u.Input:
-		u.Input = r.iterations.Input
-		u.Cached = r.iterations.Cached
-		u.CacheWrite = r.iterations.CacheWrite
+	case steps.Input > u.Input:
+		u.Input = steps.Input
+		u.Cached = steps.Cached
+		u.CacheWrite = steps.CacheWrite
 	case u == Usage{} && c[geminiTotal] > 0:
 		u.Input = c[geminiTotal]
 		u.CacheWrite = c[geminiTotal]
@@ -112,7 +142,7 @@ func (r *report) reportedUsage() Usage {
 		u.Output = max(c[predictedOutput], c[timedOutput])
 		u.Cached = c[timedCachedInput]
 	}
-	u.Output = max(u.Output, r.iterations.Output)
+	u.Output = max(u.Output, steps.Output)
 	u.Cached = min(u.Cached, u.Input)
 	u.CacheWrite = min(u.CacheWrite, u.Input-u.Cached)
 	return u
@@ -123,8 +153,20 @@ func (r *report) set(k key, count int64, in object) {
 	if count == 0 {
 		return
 	}
-	if in == iterationObject {
-		r.addToIterations(k, count)
+	if r.isNewUsage {
+		r.isNewUsage = false
+		r.unread = r.unread[:0]
+	}
+	if in == turnUsageObject && !r.hasTurnUsage {
+		r.hasTurnUsage = true
+		r.counts = [keys]int64{}
+	}
+	switch {
+	case k == unreadCount:
+		r.unread.add(count)
+		return
+	case in == iterationObject:
+		r.iterations.add(k, count)
 		return
 	}
 	if k >= evaluatedInput && !r.isEventStream { // llama.cpp answers a list of prompts with an array of results
@@ -135,26 +177,6 @@ func (r *report) set(k key, count int64, in object) {
 	isPart := k == cachedPart || k == writtenPart
 	if in != earlyUsageObject && !isPart && k != countedInput {
 		r.reported = r.events
-	}
-}
-
-func (r *report) addToIterations(k key, count int64) {
-	if r.hasNewIterations {
-		r.hasNewIterations = false
-		r.iterations = Usage{}
-	}
-	add := func(sum *int64) { *sum = min(*sum+count, MaxCount) }
-	switch k {
-	case output:
-		add(&r.iterations.Output)
-	case cacheReadInput:
-		add(&r.iterations.Input)
-		add(&r.iterations.Cached)
-	case cacheWriteInput:
-		add(&r.iterations.Input)
-		add(&r.iterations.CacheWrite)
-	default:
-		add(&r.iterations.Input)
 	}
 }
 
@@ -177,5 +199,12 @@ func (r *report) setText(k key, text []byte) {
 		r.modelLen = copy(r.model[:], text)
 	case k == errorKey && len(text) > 0, k == typeKey && string(text) == "error":
 		r.hasError = true
+	case k == stepModelKey:
+		r.iterations.current.Model = string(text)
+	case k == typeKey:
+		switch string(text) {
+		case "message_stop", "response.completed", "response.incomplete", "response.failed":
+			r.hasLastEvent = true
+		}
 	}
 }

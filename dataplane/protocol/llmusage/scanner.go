@@ -14,11 +14,15 @@ type Scanner struct {
 
 	state     state
 	isInLine  bool // the current line has more than a carriage return
+	isInArray bool // the last byte between events was an opening bracket
 	isCounted bool // the current server-sent event is included in events
 
 	// depth counts the open objects and arrays, except for an array around all events.
 	depth   int
 	objects [deepestObject]object // the open objects, by depth - 1
+
+	// These are the depths of the open usage and of the open breakdown in it, or zero.
+	usageDepth, breakdownDepth int
 
 	text    [longestModel]byte // the beginning of the last string
 	textLen int
@@ -75,6 +79,9 @@ func (s *Scanner) Scan(piece []byte) {
 	}
 }
 
+// HasEnded reports whether a stream has had its last event. Clients may not wait for the end of the body after that.
+func (s *Scanner) HasEnded() bool { return s.hasLastEvent && s.isEventStream && s.depth == 0 }
+
 // The methods below return how many bytes they have read. If that is zero, they have changed the state.
 
 func (s *Scanner) scanBetweenEvents(piece []byte) int {
@@ -88,6 +95,8 @@ func (s *Scanner) scanBetweenEvents(piece []byte) int {
 			continue
 		}
 		s.isInLine = true
+		s.hasLastEvent = s.hasLastEvent || (s.isInArray && c == 'D') // data: [DONE]
+		s.isInArray = c == '['
 		switch {
 		case c == '{':
 			return i + s.beginEvent(piece[i:])
@@ -149,6 +158,9 @@ func (s *Scanner) openEvent() {
 	s.state = inJSON
 	s.depth = 1
 	s.objects[0] = eventObject
+	s.usageDepth = 0
+	s.breakdownDepth = 0
+	s.hasTurnUsage = false
 	s.key = otherKey
 	s.hasText = false
 }
@@ -217,16 +229,30 @@ func (s *Scanner) endKey() {
 	if s.hasText && s.textLen <= longestKey {
 		s.key = s.current().key(s.text[:s.textLen])
 	}
+	if s.hasText && s.key == otherKey && s.isInCounts() {
+		s.key = unknownUsageKey(s.text[:s.textLen])
+	}
 	s.hasText = false
 }
+
+// isInCounts reports whether the scanner is in a usage that counts, and outside its breakdowns.
+func (s *Scanner) isInCounts() bool { return s.usageDepth > 0 && s.breakdownDepth == 0 }
 
 func (s *Scanner) open(bracket byte) {
 	inner := s.key.array()
 	if bracket == '{' {
 		inner = s.current().child(s.key)
 	}
-	if inner == iterationsArray {
-		s.hasNewIterations = true
+	switch {
+	case inner == usageObject && s.hasTurnUsage:
+		inner = otherObject
+	case s.key == usageKey && bracket == '{':
+		s.usageDepth = s.depth + 1
+		s.isNewUsage = true
+	case inner == iterationsArray:
+		s.iterations.isRepeated = true
+	case (s.key == breakdownKey || s.key == detailsKey) && s.isInCounts():
+		s.breakdownDepth = s.depth + 1
 	}
 	if s.key == errorKey && bracket == '{' {
 		s.hasError = true
@@ -240,6 +266,14 @@ func (s *Scanner) open(bracket byte) {
 }
 
 func (s *Scanner) close() {
+	switch {
+	case s.depth == s.usageDepth:
+		s.usageDepth = 0
+	case s.depth == s.breakdownDepth:
+		s.breakdownDepth = 0
+	case s.current() == iterationObject:
+		s.iterations.endStep()
+	}
 	s.depth--
 	s.key = otherKey
 	s.hasText = false
