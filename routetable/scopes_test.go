@@ -1,6 +1,11 @@
 package routetable_test
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+
+	"github.com/meshgw/meshgw/routetable/routefile"
+)
 
 func TestTheScopesOfARouteAreChecked(t *testing.T) {
 	for keys, want := range map[string]string{
@@ -15,9 +20,19 @@ func TestTheScopesOfARouteAreChecked(t *testing.T) {
 }
 
 func TestAWiderListOfScopesBelowARouteNeedsAnExemption(t *testing.T) {
-	expectFinding(t, `
+	const routes = `
+upstreams: [{name: app, endpoints: ["http://orders.test"]}]
 routes:
-  - {name: write, match: {path_prefix: /orders}, plans: pro, auth: {api_key: {scopes: write}}, upstream: "http://orders.test"}
-  - {name: read, match: {path: /orders/all}, plans: pro, auth: {api_key: {scopes: [read, write]}}, upstream: "http://orders.test"}
-`, "exempt_from")
+  - {name: outer, match: {path_prefix: /orders}, plans: pro, auth: {api_key: {scopes: [a, b]}}, upstream: app}
+  - {name: inner, match: {path: /orders/all}, plans: pro, auth: {api_key: {%s}}, upstream: app}
+`
+	for inner, isOpen := range map[string]bool{"": false, "scopes: a": false, "scopes: [b, a]": false, "scopes: [a, c]": true} {
+		file, err := routefile.Decode(nil, routefile.Source{Data: fmt.Appendf(nil, routes, inner)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := compileStored(t, file.Spec).AllOpenGuards(); (len(got) > 0) != isOpen {
+			t.Errorf("%q: got the open guards %v, want some: %v", inner, got, isOpen)
+		}
+	}
 }
