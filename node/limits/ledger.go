@@ -38,14 +38,10 @@ func (l *Limiter) Gap(month billing.Month) string {
 	return l.withOwnGaps(month, strings.Join(l.state.books.Gaps(month, l.mesh.Peers()), "; "), false)
 }
 
-// Sheet returns what the statements of a month are made from. If tenant is not empty, it may lack other tenants.
-func (l *Limiter) Sheet(month billing.Month, tenant string) (sheet *statement.Sheet, err error) {
+// Select returns what the statements of some tenants in a month are made from.
+func (l *Limiter) Select(month billing.Month, selection statement.Selection) (*statement.Sheet, error) {
 	accounts := l.state.books
-	if tenant == "" {
-		sheet, err = accounts.Sheet(month, l.mesh.Peers())
-	} else {
-		sheet, err = accounts.TenantSheet(month, tenant, l.mesh.Peers())
-	}
+	sheet, err := accounts.Select(month, selection, l.mesh.Peers())
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,9 @@ func (s *schema) statements(t *testing.T) {
 	}
 	closed := archive.New(time.Now)
 	must(t, closed.Add(sheet))
-	if got := at(s.decode(t, "ClosedMonths", closed.Snapshot().Data), "months", "month").Uint(); got != uint64(sheet.Month) {
+	delta, err := closed.Delta(nil)
+	must(t, err)
+	if got := at(s.decode(t, "ClosedMonths", delta), "months", "month").Uint(); got != uint64(sheet.Month) {
 		t.Errorf("got the month %d, want %d", got, sheet.Month)
 	}
 }

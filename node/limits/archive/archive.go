@@ -290,17 +290,3 @@ func (a *Archive) mergeRecord(r record) error {
 	}
 	return a.store(r)
 }
-
-// Snapshot returns all months for a backup. A file that cannot be read makes the snapshot invalid, so that the backup
-// fails.
-func (a *Archive) Snapshot() saved.Snapshot {
-	var data []byte
-	for _, month := range a.months(0) {
-		r, err := a.read(month)
-		if err != nil {
-			r = record{month: month}
-		}
-		data = r.append(data)
-	}
-	return saved.Snapshot{File: restoredFile, Data: data}
-}
