@@ -76,8 +76,10 @@ type Cost struct {
 	Header                    string // the response header with the cost, in lower case
 
 	Weights          *WeightTable // if nil, each token costs 1
-	ReserveMaxTokens bool
+	ReserveMaxTokens bool // an admitted request reserves the output that it allows
+	RequireMaxTokens bool // that output must also be left
 	IncludeUsage     bool
+	RejectUnreadable bool // a request whose parameters cannot be read is rejected
 
 	ReserveOutputTokens int64 // zero means the default
 }
@@ -113,8 +115,10 @@ func (l *Limit) explicitBurst() *int64 {
 func (r *CompiledLimit) compileCost(l *Limit) {
 	r.Cost, _ = parseCost(l.Cost)
 	r.Cost.Weights = compileWeights(l.Weights)
-	r.Cost.ReserveMaxTokens = l.ReserveMaxTokens
-	r.Cost.IncludeUsage = l.IncludeUsage
+	r.Cost.ReserveMaxTokens = r.Cost.OutputTokens && valueOr(l.ReserveMaxTokens, true)
+	r.Cost.RequireMaxTokens = valueOr(l.ReserveMaxTokens, false)
+	r.Cost.IncludeUsage = (r.Cost.InputTokens || r.Cost.OutputTokens) && valueOr(l.IncludeUsage, true)
+	r.Cost.RejectUnreadable = r.Cost.RequireMaxTokens || valueOr(l.IncludeUsage, false)
 	r.Cost.ReserveOutputTokens = valueOr(l.ReserveOutputTokens, 0)
 }
 

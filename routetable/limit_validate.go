@@ -263,7 +263,7 @@ func (v *validator) tokenKeys(l *Limit) {
 	const needsTokens = "needs a limit that counts tokens, such as cost: llm_tokens"
 	const needsOutput = "needs a limit that counts output tokens: set cost to llm_tokens or llm_output_tokens"
 	cost, _ := parseCost(l.Cost)
-	if l.ReserveMaxTokens && !cost.OutputTokens {
+	if valueOr(l.ReserveMaxTokens, false) && !cost.OutputTokens {
 		v.errorf("reserve_max_tokens", needsOutput)
 	}
 	if l.ReserveOutputTokens != nil {
@@ -279,7 +279,7 @@ func (v *validator) tokenKeys(l *Limit) {
 	if len(l.Weights) > 0 {
 		v.errorf("weights", needsTokens)
 	}
-	if l.IncludeUsage {
+	if valueOr(l.IncludeUsage, false) {
 		v.errorf("include_usage", needsTokens)
 	}
 }

@@ -720,11 +720,13 @@ spec:
                             type: string
                           type: array
                         include_usage:
-                          description: Adds `stream_options.include_usage` to streamed
-                            requests for OpenAI's completions, so that they report
-                            their usage. A client that has not asked for the usage
-                            does not get the extra event. It requires a `cost` that
-                            counts tokens.
+                          description: 'Unless it is `false`, the gateway adds `stream_options.include_usage`
+                            to streamed requests for OpenAI''s completions, so that
+                            they report their usage. A client that has not asked for
+                            the usage does not get the extra event. With `true`, a
+                            request is rejected if its body cannot be read. `true`
+                            requires a `cost` that counts tokens. Default: the gateway
+                            asks for the usage, and accepts any body.'
                           type: boolean
                         key:
                           description: 'What the limit counts by. Each combination
@@ -744,17 +746,21 @@ spec:
                           pattern: ^([0-9]+/([smhd]|month))$
                           type: string
                         reserve_max_tokens:
-                          description: Reserves the output that the request allows
-                            with `max_tokens` or an equivalent, instead of `reserve_output_tokens`.
-                            Such a request is rejected if its reservation exceeds
-                            `burst`. It requires a `cost` that counts output tokens.
+                          description: 'By default, an admitted request reserves the
+                            output that it allows with `max_tokens` or an equivalent,
+                            even if less is left. With `true`, a request is rejected
+                            unless that much is left, and also if its body cannot
+                            be read. With `false`, `max_tokens` is ignored. `true`
+                            requires a `cost` that counts output tokens. Default:
+                            that output is reserved, but need not be left.'
                           type: boolean
                         reserve_output_tokens:
-                          description: 'The tokens of output that a request reserves.
-                            With `reserve_max_tokens`, it applies only to requests
-                            that set no `max_tokens` or an equivalent. It requires
-                            a `cost` that counts output tokens. Allowed: `1` to `1073741824`.
-                            Default: `1000`.'
+                          description: 'The tokens of output that must be left for
+                            a request, and that it reserves if it sets no `max_tokens`
+                            or an equivalent. It requires a `cost` that counts output
+                            tokens. Allowed: `1` to `1073741824`. Default: 1,000 must
+                            be left. A request reserves 16,000, or 1,000 if the period
+                            is shorter than an hour.'
                           type: integer
                         scope:
                           description: 'Whether the limit is enforced across the whole

@@ -37,7 +37,6 @@ limits:
     cost: llm_tokens
     tenant_rates: {greedy: %d/d, modest: 20000/d, rich: %d/d}
     reserve_max_tokens: true
-    include_usage: true
     weights:
       - {model: "large*", input: 3, cached_input: 0.3, cache_write: 3.75, output: 15}
       - {model: "small*", input: 0.25, output: 1.25}
@@ -106,7 +105,7 @@ func (m *mesh) awaitCharge(t *testing.T, tenant string, bill int) {
 func TestTheOwnOperationsOfLlamaAreChargedWhatTheyUse(t *testing.T) {
 	const routes = `
 upstreams: [{name: llama, endpoints: [%q]}]
-limits: [{name: tokens, rate: 100000/d, cost: llm_tokens, include_usage: true}]
+limits: [{name: tokens, rate: 100000/d, cost: llm_tokens}]
 routes: [{name: llama, upstream: llama, limits: [tokens], timeouts: {response: 10m, request: 0s}}]`
 	llama := startLlama(t, installLlama(t))
 	node := nodetest.Start(t, nodetest.Config{Program: programs.Build(t, programs.Meshgw), Routes: fmt.Sprintf(routes, llama), Args: []string{"--shed-cpu", "0"}})

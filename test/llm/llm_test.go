@@ -84,12 +84,12 @@ func TestTokenLimitsWithRealClientsAndARealServer(t *testing.T) {
 		t.Log(shown)
 	})
 
-	t.Run("parallel clients exceed the budget only by the error of their estimates", func(t *testing.T) {
+	t.Run("parallel clients exceed the budget by at most one reservation", func(t *testing.T) {
 		got := m.run(t, "parallel")
 		m.awaitTokens(t, "parallel", got)
-		const leastReserved = 1000
+		const reservation = 1200
 		used := got.Input + got.Output
-		if errors := used - got.Requests*leastReserved; got.Rejected != 50 || used > parallelBudget+errors || used < parallelBudget*4/5 {
+		if got.Rejected != 50 || used > parallelBudget+reservation || used < parallelBudget*4/5 {
 			t.Errorf("the clients got %+v of a budget of %d", got, parallelBudget)
 		}
 	})

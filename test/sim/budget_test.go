@@ -13,8 +13,10 @@ import (
 
 const (
 	tokenBudget    = 30_000 // a day, or a month in every other scenario
-	reservedTokens = 1001   // for a request without a body
-	mostTokens     = 2500   // that one response uses
+	modelRequest   = `{"max_tokens":2500}`
+	neededTokens   = 1005 // must be left for that request
+	reservedTokens = 2505 // by that request
+	mostTokens     = 2500 // that one response uses
 
 	budgetExcess    = "no excess: tokens"
 	budgetRejection = "no false rejection: tokens"
@@ -73,11 +75,12 @@ func (b *budgets) start(r *rand.Rand) {
 		}
 		call := &modelCall{tokens: 1 + r.IntN(mostTokens)}
 		headers := []string{"X-User: " + strconv.Itoa(user), "X-Tokens: " + strconv.Itoa(call.tokens), fmt.Sprintf("X-Hold: %dms", r.IntN(1500))}
+		headers = append(headers, "Content-Length: "+strconv.Itoa(len(modelRequest)))
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.calls[user] = append(b.calls[user], call)
 		b.tr.clients.Go(func() {
-			b.judge(user, call, b.tr.send(request{node: node, method: http.MethodPost, path: "/budget", headers: headers}))
+			b.judge(user, call, b.tr.send(request{node: node, method: http.MethodPost, path: "/budget", headers: headers, body: modelRequest}))
 		})
 	})
 }
@@ -96,7 +99,7 @@ func (b *budgets) judge(user int, call *modelCall, x *exchange) {
 	if len(b.tr.model.outagesDuring(began, x.ended)) > 0 { // otherwise the home decides each reservation exactly
 		allowed += int(bound.excess(tokenBudget, reservedTokens))
 	}
-	if b.tr.judges(budgetExcess, x.began, bound.excuse) && x.status == http.StatusOK && least+reservedTokens > allowed {
+	if b.tr.judges(budgetExcess, x.began, bound.excuse) && x.status == http.StatusOK && least+neededTokens > allowed {
 		b.tr.broken(budgetExcess, x, "at least %d tokens were used or reserved before, and the limit allows %d", least, allowed)
 	}
 	if most >= tokenBudget*4/5 {
@@ -130,8 +133,8 @@ func (b *budgets) charged(user int, call *modelCall, bound *greedyBound) (least,
 		case !bound.counts(x.node, x.ended), bound.mayBeUnreported(x.began, x.ended):
 		case isSettled && (len(bound.events) == 0 || x.ended.Before(bound.events[0].at)):
 			least += other.tokens
-		case x.began.Add(settlingTime).Before(decided): // the table of bounds counts reservations
-			least += min(other.tokens, reservedTokens)
+		case x.began.Add(settlingTime).Before(decided): // it has reserved more, and may have been settled
+			least += other.tokens
 		}
 	}
 	return least, most

@@ -21,6 +21,7 @@ type request struct {
 	method  string // the default is GET
 	path    string
 	headers []string      // each in the form "Name: value"
+	body    string        // headers must have its length
 	timeout time.Duration // after which the client gives up; the default is 30 s
 }
 
@@ -72,7 +73,7 @@ func (tr *traffic) roundTrip(x *exchange) error {
 		return err
 	}
 	lines := slices.Concat([]string{x.method + " " + x.path + " HTTP/1.1", "Host: sim"}, x.headers, []string{"\r\n"})
-	if _, err := io.WriteString(c, strings.Join(lines, "\r\n")); err != nil {
+	if _, err := io.WriteString(c, strings.Join(lines, "\r\n")+x.body); err != nil {
 		return err
 	}
 	resp, err := http.ReadResponse(bufio.NewReaderSize(c, 512), nil)

@@ -56,7 +56,7 @@ func TestOnlyOperationsThatRunAModelAreCharged(t *testing.T) {
 		"a free path with a usage":     {path: "/tokenize", request: prompt, response: usage, want: 5000},
 		"a free path with events":      {path: "/tokenize", request: prompt, response: textEvent, want: 101},
 		"a cancellation with a prompt": {path: "/v1/messages/cancel", request: `{"messages":[]}`, response: usage, want: 5000},
-		"a free path that is replaced": {path: "/tokenize", request: prompt, route: ", rewrite: {path: /completion}", response: `{}`, want: 101},
+		"a free path that is replaced": {path: "/tokenize", request: prompt, route: ", rewrite: {path: /completion}", response: `{}`, want: 16_100},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := start(t, tokens, "limits: [tokens]"+c.route, respondWith(c.response))
@@ -76,10 +76,10 @@ func TestAReservationFollowsTheModelAndTheAllowedOutput(t *testing.T) {
 		"no model":                    {body: padded(100, `"max_tokens":4`), want: 360},
 		"an unlisted model":           {body: padded(100, `"model":"new","max_tokens":4`), want: 360},
 		"two models":                  {body: padded(100, `"model":"small-1","model":"small-2","max_tokens":4`), want: 360},
-		"no bound":                    {body: padded(100, `"model":"small-1"`), want: 1275},
+		"no bound":                    {body: padded(100, `"model":"small-1"`), want: 20_025},
 		"a stored conversation":       {path: "/v1/conversations", body: `{"items":[{"content":"Hi"}],"metadata":{}}`, want: 1},
 		"a conversation with a model": {path: "/v1/conversations", body: padded(100, `"model":"small-1","completion_args":{"max_tokens":4}`), want: 30},
-		"a continued conversation":    {path: "/v1/conversations/conv_1", body: `{"inputs":"one"}`, want: 15_012},
+		"a continued conversation":    {path: "/v1/conversations/conv_1", body: `{"inputs":"one"}`, want: 240_012},
 		"a prompt of 5 MB":            {body: padded(1_250_000, `"model":"small-1","max_tokens":4`), want: 312_505},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -171,7 +171,7 @@ func TestRateLimitListsAMonthlyBudget(t *testing.T) {
 	const limits = `{name: minute, rate: 6000/m, cost: llm_tokens}, {name: month, rate: 100000/month, cost: llm_tokens}`
 	g := start(t, limits, "limits: [minute, month]", serveModel)
 	got := g.send(g.request("acme", "/")).Header.Get("Ratelimit")
-	if !strings.HasPrefix(got, `"minute";r=4900;`) || !strings.Contains(got, `, "month";r=98900;`) {
+	if !strings.HasPrefix(got, `"minute";r=4900;`) || !strings.Contains(got, `, "month";r=83900;`) {
 		t.Errorf("got the RateLimit %s, want both limits", got)
 	}
 }
@@ -189,19 +189,19 @@ func TestABackgroundCallIsRecognizedByItsRequest(t *testing.T) {
 	g.expectUsed("budget", 300_600)
 }
 
-func TestOutputInAnUnknownFormatIsEstimated(t *testing.T) {
-	const limit = `{name: output, rate: 100000000/d, cost: llm_tokens, reserve_max_tokens: true}`
+func TestVisibleOutputCountsIfItExceedsTheReservation(t *testing.T) {
+	const limit = `{name: output, rate: 100000000/d, cost: llm_tokens, reserve_max_tokens: false, reserve_output_tokens: 1}`
 	text := strings.Repeat("one ", 4000)
 	for name, c := range map[string]struct {
 		keys, response string
 		want           int
 	}{
-		"an unknown key":           {`"max_tokens":8000`, `{"generation":"` + text + `"}`, 4002},
-		"a tool call beside text":  {`"max_tokens":8000`, `{"text":"Here","toolUse":{"input":{"a":"` + text + `"}}}`, 4005},
-		"a stream":                 {`"max_tokens":8000`, `data: {"next":"` + text + `"}` + "\n\n", 4001},
-		"more text than the bound": {`"max_tokens":500`, `{"generation":"` + text + `"}`, 500},
-		"an image":                 {`"n":1`, `{"b64_json":"` + strings.Repeat("AAAA", 50_000) + `"}`, 1000},
-		"an embedding":             {`"n":1`, `{"embedding":[` + strings.Repeat("0.25,", 4000) + `1]}`, 2},
+		"an unknown key":          {`"max_tokens":8000`, `{"generation":"` + text + `"}`, 1000},
+		"a tool call beside text": {`"max_tokens":8000`, `{"text":"Here","toolUse":{"input":{"a":"` + text + `"}}}`, 1000},
+		"a stream":                {`"max_tokens":8000`, `data: {"next":"` + text + `"}` + "\n\n", 1000},
+		"known text":              {`"max_tokens":500`, `{"text":"` + text + `"}`, 4000},
+		"an image":                {`"n":1`, `{"b64_json":"` + strings.Repeat("AAAA", 50_000) + `"}`, 1000},
+		"an embedding":            {`"n":1`, `{"embedding":[` + strings.Repeat("0.25,", 4000) + `1]}`, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := start(t, limit, "limits: [output]", respondWith(c.response))
@@ -309,7 +309,7 @@ func TestOtherRequestsAndTheirResponsesAreUnchanged(t *testing.T) {
 		"the client asks itself": {asking, "/v1/chat/completions", `{"stream":true,"stream_options":{"include_usage":true}}`},
 		"no stream":              {asking, "/v1/chat/completions", `{"stream":false}`},
 		"another API":            {asking, "/v1/messages", `{"stream":true}`},
-		"without the key":        {tokens, "/v1/chat/completions", `{"stream":true}`},
+		"the key is false":       {strings.Replace(asking, "true", "false", 1), "/v1/chat/completions", `{"stream":true}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := start(t, c.limit, "limits: [tokens]", func(w http.ResponseWriter, r *http.Request) {

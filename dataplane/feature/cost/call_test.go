@@ -30,6 +30,7 @@ func TestABudgetAdmitsNoRequestWhoseParametersItCannotRead(t *testing.T) {
 		"an operation with a form": {path: "/v1/audio/transcriptions", body: "--boundary", want: http.StatusOK},
 		"a free operation":         {path: "/v1/files", body: "x", encoding: "gzip", want: http.StatusOK},
 		"a shadow limit":           {limit: shadow, body: "x", encoding: "gzip", want: http.StatusOK},
+		"the defaults":             {limit: `{name: budget, rate: 1000000/d, cost: llm_tokens}`, body: "{x", encoding: "gzip", want: http.StatusOK},
 		"only weights":             {limit: weights, body: "x", encoding: "gzip", want: http.StatusOK},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,13 +62,15 @@ func TestABudgetHoldsWhenMemoryIsTight(t *testing.T) {
 	const memory = 4 << 20
 	for name, c := range map[string]struct {
 		percent int // of the memory budget that the request takes
+		limit   string
 		want    string
 	}{
 		"a late bound is read":               {percent: 60, want: `"status":429`},
 		"a request that is too large to fit": {percent: 85, want: `"status":503`},
+		"also by default":                    {percent: 85, limit: `{name: budget, rate: 50000000/d, cost: llm_tokens}`, want: `"status":503`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := startWith(t, dataplane.Config{MemoryBudget: memory}, budget, "limits: [budget]", respondWith(usage))
+			g := startWith(t, dataplane.Config{MemoryBudget: memory}, cmp.Or(c.limit, budget), "limits: [budget]", respondWith(usage))
 			g.finish(func() {
 				g.Do(g.post("/v1/responses", padded(memory*c.percent/100/4, `"max_output_tokens":4000000`))) // the rejection may interrupt the upload
 			})

@@ -2,8 +2,8 @@
 //
 // The cost of a request is known only after its response. If it were only charged then, parallel requests would all be
 // admitted on the same remaining budget. So a request first reserves an estimate, and settles the difference when it
-// has ended. reservation.go has these two steps. call.go makes the estimate for a language model, and meter.go finds
-// out what a request has cost.
+// has ended. reservation.go has these two steps. call.go reads a request to a language model, and estimate.go says what
+// it reserves. meter.go watches the response, and tokens.go decides what the request has cost.
 package cost
 
 import (
@@ -73,7 +73,7 @@ func (l *limits) Request(x *exchange.Exchange) (*feature.Response, feature.Hook)
 	if x.Result.Problem != nil {
 		feature.DropTarget(x)
 		for _, r := range m.reservations {
-			l.settle(r, 0)
+			l.settle(r, settlement{})
 		}
 		return nil, nil
 	}

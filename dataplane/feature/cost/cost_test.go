@@ -89,7 +89,7 @@ func startWith(tb testing.TB, plane dataplane.Config, limits, routeKeys string, 
 	return g
 }
 
-// The prompt is estimated at 100 tokens, so a request reserves 1,100.
+// The prompt is estimated at 100 tokens, so a request needs 1,100 and reserves 16,100.
 var prompt = strings.Repeat("four", 100)
 
 func (g *gateway) request(tenant, path string, headers ...string) *http.Request {
@@ -188,7 +188,7 @@ func TestARequestIsChargedByItsOutcome(t *testing.T) {
 	for path, want := range map[string]struct{ tokens, estimates int }{
 		"/": {5000, 0}, "/bytes": {5000, 0}, "/large": {5000, 0}, "/small": {10, 0}, "/?status=400": {5000, 0},
 		"/none?status=400": {0, 0}, "/none?status=500": {0, 0}, "/crash": {0, 0},
-		"/none": {101, 1}, "/text": {1100, 1}, "/gzip": {1100, 1},
+		"/none": {16_100, 1}, "/text": {16_100, 1}, "/gzip": {16_100, 1}, "/none?status=307": {101, 1},
 	} {
 		t.Run(path, func(t *testing.T) {
 			g := start(t, tokens, "limits: [tokens]", serveModel)
@@ -225,7 +225,7 @@ func TestAnImageIsNotEstimatedByItsSize(t *testing.T) {
 					t.Errorf("got %d, want 200", got)
 				}
 			}
-			g.expectUsed("tokens", 2*2004)
+			g.expectUsed("tokens", 2*18_003)
 		})
 	}
 }
@@ -234,8 +234,8 @@ func TestAChunkedPromptReservesItsTokens(t *testing.T) {
 	g := start(t, tokens, "limits: [tokens]", serveModel)
 	r := g.request("acme", "/")
 	r.ContentLength = -1
-	if got := g.send(r).Header.Get("RateLimit"); !strings.HasPrefix(got, `"tokens";r=98900;`) {
-		t.Errorf("got RateLimit: %s, want a reservation of 1,100 tokens", got)
+	if got := g.send(r).Header.Get("RateLimit"); !strings.HasPrefix(got, `"tokens";r=83900;`) {
+		t.Errorf("got RateLimit: %s, want a reservation of 16,100 tokens", got)
 	}
 }
 
@@ -307,18 +307,17 @@ func TestWebSocketsCannotBypassTheLimit(t *testing.T) {
 
 func TestAClientThatAbortsEveryStreamRunsOutOfBudget(t *testing.T) {
 	g := start(t, `{name: tokens, rate: 2000/d, cost: llm_tokens}`, "limits: [tokens]", serveModel)
-	const admitted = 9 // of 103 tokens each, until fewer than 1,100 are left
-	for i := range admitted {
-		if got := g.abort(g.request("acme", "/endless"), 3); got != http.StatusOK {
-			t.Fatalf("request %d got %d", i, got)
+	admitted := 0.0
+	for ; g.limiter.used("tokens") <= 2000-1100; admitted++ {
+		if got := g.abort(g.request("acme", "/endless"), 3); got != http.StatusOK || admitted >= 9 { // each costs 103 or more
+			t.Fatalf("request %v got %d", admitted, got)
 		}
 	}
 	if got := g.send(g.request("acme", "/")).Status; got != http.StatusTooManyRequests {
 		t.Errorf("got %d, want 429", got)
 	}
-	g.expectUsed("tokens", admitted*103)
 	if got := g.Metric("meshgw_cost_estimates_total"); got != admitted {
-		t.Errorf("got %v estimates, want %d", got, admitted)
+		t.Errorf("got %v estimates, want %v", got, admitted)
 	}
 }
 
@@ -326,7 +325,7 @@ func TestParallelClientsExceedTheBudgetOnlyByTheErrorOfTheirEstimates(t *testing
 	const clients, reserved, budget = 50, 1100, 22_000
 	var arrived, rejected atomic.Int64
 	release := make(chan struct{})
-	g := start(t, fmt.Sprintf(`{name: tokens, rate: %d/d, cost: llm_tokens}`, budget), "limits: [tokens]", func(w http.ResponseWriter, r *http.Request) {
+	g := start(t, fmt.Sprintf(`{name: tokens, rate: %d/d, cost: llm_tokens, reserve_max_tokens: false}`, budget), "limits: [tokens]", func(w http.ResponseWriter, r *http.Request) {
 		arrived.Add(1)
 		<-release
 		serveModel(w, r)
@@ -352,7 +351,7 @@ func TestParallelClientsExceedTheBudgetOnlyByTheErrorOfTheirEstimates(t *testing
 
 func TestARejectedRequestCostsNothingAtAnyLimit(t *testing.T) {
 	g := start(t, tokens+`, {name: small, rate: 6000/d, cost: llm_tokens}`, "limits: [tokens, small]", serveModel)
-	if got := g.send(g.request("acme", "/")).Header.Get("RateLimit"); !strings.HasPrefix(got, `"small";r=4900;`) {
+	if got := g.send(g.request("acme", "/")).Header.Get("RateLimit"); !strings.HasPrefix(got, `"small";r=0;`) {
 		t.Errorf("got RateLimit: %s, want the limit that is closest to being used up", got)
 	}
 	got := g.send(g.request("acme", "/"))

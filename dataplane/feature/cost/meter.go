@@ -3,13 +3,14 @@ package cost
 import (
 	"bytes"
 	"cmp"
+	"errors"
+	"io"
 	"math"
 	"slices"
 	"strconv"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/feature"
-	"github.com/meshgw/meshgw/dataplane/live"
 	"github.com/meshgw/meshgw/dataplane/protocol/llmusage"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 )
@@ -22,10 +23,14 @@ type meter struct {
 	hasTokens    bool // a limit counts tokens
 	call         call // is empty unless hasTokens is true
 
-	hasResponse bool
-	hasFailed   bool             // forwarding has failed, or the status is 400 or above
-	headerCosts map[string]int64 // the valid costs in the response, by header
-	body        scannedBody
+	hasResponse  bool
+	hasFailed    bool             // forwarding has failed, or the status is 400 or above
+	isRedirected bool             // the status is 3xx
+	isStream     bool             // the response consists of events or of lines of JSON
+	headerCosts  map[string]int64 // the valid costs in the response, by header
+	body         scannedBody
+
+	usage *exchange.Usage // nil until the tokens are settled
 }
 
 // begin asks for a response that can be scanned. The SDKs accept gzip, and providers compress even streams.
@@ -60,18 +65,28 @@ func (m *meter) Response(x *exchange.Exchange) *feature.Response {
 	m.client.ApplyTo(x)
 	if x.Result.Problem != nil {
 		m.hasFailed = true
+		m.settleEarly(x, false)
 		return nil
 	}
 	response := &x.Attempt.Response
 	m.hasResponse = true
 	m.hasFailed = response.Status >= 400
 	m.readHeaderCosts(response.Fields)
-	if m.hasTokens && isScannable(response.Fields) {
-		m.body.ResponseBody = x.Attempt.Body
-		x.Attempt.Body = &m.body
-		if x.IsEdited() && !m.hasFailed {
-			return withholdUsage(x)
+	if !m.hasTokens {
+		return nil
+	}
+	m.isRedirected = response.Status/100 == 3
+	m.isStream = isStream(response.Fields)
+	if !isScannable(response.Fields) {
+		if m.hasFailed {
+			m.settleEarly(x, false)
 		}
+		return nil
+	}
+	m.body = scannedBody{ResponseBody: x.Attempt.Body, meter: m, x: x, left: response.Length}
+	x.Attempt.Body = &m.body
+	if x.IsEdited() && !m.hasFailed {
+		return withholdUsage(x)
 	}
 	return nil
 }
@@ -105,6 +120,11 @@ func isScannable(fields []message.Field) bool {
 	return count == 0 || bytes.Contains(mediaType, []byte("json")) || bytes.HasPrefix(mediaType, []byte(eventStream))
 }
 
+func isStream(fields []message.Field) bool {
+	mediaType := mediaTypeOf(fields)
+	return bytes.HasPrefix(mediaType, []byte(eventStream)) || bytes.Contains(mediaType, []byte("ndjson"))
+}
+
 func isCompressed(fields []message.Field) bool {
 	encoding, count := message.Named(fields, "content-encoding")
 	return count > 1 || (count == 1 && !message.EqualFold(encoding, "identity"))
@@ -123,17 +143,17 @@ func (m *meter) Finish(x *exchange.Exchange, err error) {
 	if !m.hasResponse && !m.hasFailed { // Response was not called
 		m.client.ApplyTo(x)
 	}
-	isFree := m.hasFailed || !x.Attempt.Seen // unless the response reports a cost
-	usage := &exchange.Usage{}
-	if m.hasTokens {
-		m.settleTokens(x, usage, m.countTokens(x, isFree, err == nil || m.body.isWhole))
+	if m.hasTokens && m.usage == nil {
+		m.settleTokens(x, m.countTokens(x, m.endingOf(err)), false)
 	}
+	usage := cmp.Or(m.usage, &exchange.Usage{})
 	for _, r := range m.reservations {
 		if countsTokens(r.limit) {
 			continue
 		}
 		cost, isReported := m.headerCosts[r.limit.Cost.Header]
-		if !isReported && !isFree {
+		isEstimated := !isReported && !m.isFree(x)
+		if isEstimated {
 			cost = r.ask.Amount
 			usage.Estimated = true
 		}
@@ -141,79 +161,36 @@ func (m *meter) Finish(x *exchange.Exchange, err error) {
 			usage.HasCost = true
 			usage.Cost = cost
 		}
-		m.limits.settle(r, cost)
+		m.limits.settle(r, settlement{cost: cost, isEstimated: isEstimated})
 	}
 	x.Result.Usage = usage
 	m.limits.metrics.count(x, usage, err != nil)
 }
 
-// countTokens returns the tokens that the request has used. isFree says that only a reported usage counts.
-func (m *meter) countTokens(x *exchange.Exchange, isFree, isComplete bool) llmusage.Usage {
-	size := m.call.size
-	if size < 0 {
-		size = x.Result.BytesIn
-	}
-	tokens := m.body.scanner.Usage(isComplete, m.call.prompt.Tokens(size))
-	isFreeOperation := m.call.isFree() && !m.body.scanner.IsEventStream() // only a running model sends events
-	ignoresEstimate := tokens.Estimated && (isFree || isFreeOperation)
-	if m.call.operation == llmusage.Update || ignoresEstimate {
-		return llmusage.Usage{}
-	}
-	isUnscanned := m.hasResponse && m.body.ResponseBody == nil
-	isBackground := m.call.request.IsBackground() || m.body.scanner.IsBackground() // Gemini does not repeat the field
-	if tokens.Estimated && (isUnscanned || isBackground) {
-		tokens.Output = m.unseenOutput(tokens.Output)
-	} else if tokens.Estimated && isComplete {
-		// An unknown format must not be free. Its strings may also be images, so they count only up to the expected output.
-		tokens.Output = max(tokens.Output, min(m.body.scanner.PossibleOutput(), m.unseenOutput(0)))
-	}
-	return tokens
-}
+// isFree reports whether the request costs nothing unless its response reports a cost.
+func (m *meter) isFree(x *exchange.Exchange) bool { return m.hasFailed || !x.Attempt.Seen }
 
-// unseenOutput returns the estimate for an output of which the gateway could read only the given tokens.
-func (m *meter) unseenOutput(seen int64) int64 {
-	for _, r := range m.reservations {
-		if tokens, isBounded := m.call.output(r.limit); isBounded {
-			return tokens
-		}
+// settleEarly settles the tokens before the client gets the end of the response, because its next request may need the
+// refund. mayContinue says that the body has not ended yet, and so could still report a usage.
+func (m *meter) settleEarly(x *exchange.Exchange, mayContinue bool) {
+	isSizeKnown := m.call.size >= 0 || m.hasFailed // the upload may still be counting
+	if !m.hasTokens || m.usage != nil || !isSizeKnown {
+		return
 	}
-	return max(seen, llmusage.ExpectedOutput)
-}
-
-// settleTokens charges tokens at the limits that count them, and records them in usage.
-func (m *meter) settleTokens(x *exchange.Exchange, usage *exchange.Usage, tokens llmusage.Usage) {
-	*usage = exchange.Usage{
-		HasTokens:        true,
-		InputTokens:      tokens.Input,
-		OutputTokens:     tokens.Output,
-		Estimated:        tokens.Estimated,
-		Model:            cmp.Or(m.body.scanner.Model(), m.call.model),
-		CachedTokens:     tokens.Cached,
-		CacheWriteTokens: tokens.CacheWrite,
+	if mayContinue && !m.body.scanner.HasFinalUsage(true) && !m.body.scanner.HasError() {
+		return
 	}
-	var logged *live.Limit
-	for _, r := range m.reservations {
-		if !countsTokens(r.limit) {
-			continue
-		}
-		amount := charge(r.limit, usage.Model, tokens)
-		m.limits.settle(r, amount)
-		isWeighted := r.limit.Cost.Weights != nil
-		if isWeighted {
-			m.limits.metrics.countCharge(x, r.limit, usage.Model, amount)
-		}
-		if logged == nil || (isWeighted && logged.Cost.Weights == nil) {
-			logged = r.limit
-			usage.Charged = amount
-		}
-	}
+	m.settleTokens(x, m.countTokens(x, completed), true)
 }
 
 // scannedBody shows each piece of a body to the scanner, and passes it on at once and unchanged.
 type scannedBody struct {
 	exchange.ResponseBody
 	scanner llmusage.Scanner
-	isWhole bool // the body arrived with its head
+	meter   *meter
+	x       *exchange.Exchange
+	left    int64 // the bytes that have yet to arrive; negative if the length is unknown
+	isWhole bool  // the body arrived with its head
 }
 
 // Whole implements exchange.ResponseBody.
@@ -222,6 +199,7 @@ func (b *scannedBody) Whole() ([]byte, bool) {
 	if ok && !b.isWhole {
 		b.isWhole = true
 		b.scanner.Scan(body)
+		b.meter.settleEarly(b.x, false)
 	}
 	return body, ok
 }
@@ -230,5 +208,9 @@ func (b *scannedBody) Whole() ([]byte, bool) {
 func (b *scannedBody) Next() ([]byte, error) {
 	piece, err := b.ResponseBody.Next()
 	b.scanner.Scan(piece)
+	b.left -= int64(len(piece))
+	if hasEnded := b.left == 0 || errors.Is(err, io.EOF); hasEnded || b.scanner.HasEnded() {
+		b.meter.settleEarly(b.x, !hasEnded)
+	}
 	return piece, err
 }

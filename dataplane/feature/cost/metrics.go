@@ -70,9 +70,12 @@ func ownerOf(x *exchange.Exchange) owner {
 	return o
 }
 
-// countCharge counts what a limit with weights has charged. The label is the pattern of the entry, and not the model
+// countCharge counts what a limit has charged, if it has weights. The label is the pattern of the entry, and not the model
 // itself, so that clients cannot create series.
 func (m *metrics) countCharge(x *exchange.Exchange, l *live.Limit, model string, amount int64) {
+	if l.Cost.Weights == nil {
+		return
+	}
 	name, _, _ := strings.Cut(l.Name, "@") // tenant_rates and plan_rates make limits named LIMIT@...
 	e := entry{owner: ownerOf(x), limit: name, model: l.Cost.Weights.For(model).Model}
 	m.charged.WithLabelValues(e.route, e.tenant, e.limit, e.model).Add(float64(amount))

@@ -37,7 +37,9 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 			Amount: c.estimate(limit),
 			Charge: quota.ChargeReservation,
 		}
-		all[i] = reservation{limit: limit, ask: ask, exceedsBurst: ask.Amount > limit.BurstFor(x.CompiledTenant())}
+		burst := limit.BurstFor(x.CompiledTenant())
+		ask.Deposit = c.deposit(limit, ask.Amount, burst)
+		all[i] = reservation{limit: limit, ask: ask, exceedsBurst: ask.Amount > burst}
 		if all[i].exceedsBurst {
 			all[i].decision = quota.Decision{Verdict: quota.Deny, Limit: q, RetryAfter: q.Window}
 			billing.Cycle{}.Complete(&all[i].decision, limiter.WallTime())
@@ -63,6 +65,7 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 	}
 	if x.LimitDecision.Verdict == quota.Deny {
 		reject(x, all, c)
+		l.noteUsedUp(x, all)
 		return all
 	}
 	for i := range all {
@@ -130,12 +133,33 @@ func reject(x *exchange.Exchange, all []reservation, c *call) {
 	x.Result.Reject(e)
 }
 
-// settle charges or refunds the difference between a reservation and the real cost. It does not wait for the home node.
-func (l *limits) settle(r reservation, cost int64) {
+// noteUsedUp tells the limiter which monthly quotas have rejected x until their end. Less than a reservation is left
+// of them, so their use may never reach the thresholds at which the tenant is warned.
+func (l *limits) noteUsedUp(x *exchange.Exchange, all []reservation) {
+	if !x.Result.Problem.MonthUsedUp {
+		return
+	}
+	for i := range all {
+		if r := &all[i]; !r.limit.Shadow && r.decision.IsMonthUsedUp() && billing.IsBilled(r.ask.Limit) {
+			l.host.Proxy.Limiter().NoteUsedUp(r.ask.Key)
+		}
+	}
+}
+
+// A settlement is the real cost of a request at one limit.
+type settlement struct {
+	cost             int64
+	isEstimated      bool
+	precedesResponse bool // the client is still waiting for the end of its response
+}
+
+// settle charges or refunds the difference between a reservation and the real cost. It waits for the home node only if
+// the client's next request could be rejected without the refund, because that request may go to another node.
+func (l *limits) settle(r reservation, s settlement) {
 	if r.decision.Verdict == quota.Wait {
 		l.settling.Go(func() {
 			r.decision = l.await(r.decision)
-			l.settle(r, cost)
+			l.settle(r, s)
 		})
 		return
 	}
@@ -146,22 +170,30 @@ func (l *limits) settle(r reservation, cost int64) {
 	case r.limit.Shadow:
 		r.limit.Counts.WouldRefuse.Add(1)
 	}
-	if isAllowed || r.limit.Shadow {
-		billing.Add(l.host.Proxy.Limiter(), &r.ask, cost)
+	limiter := l.host.Proxy.Limiter()
+	switch isCounted := isAllowed || r.limit.Shadow; {
+	case isCounted && s.isEstimated:
+		billing.AddEstimate(limiter, &r.ask, s.cost)
+	case isCounted:
+		billing.Add(limiter, &r.ask, s.cost)
 	}
-	if !isAllowed {
-		return
-	}
-	if cost == r.ask.Amount && !r.ask.Limit.Reserves { // the home counts the open reservations of tokens
+	reserved := r.ask.Amount + r.decision.Deposit
+	// The home counts the open reservations of tokens, so it must also hear of a difference of zero.
+	if !isAllowed || (s.cost == reserved && !r.ask.Limit.Reserves) {
 		return
 	}
 	difference := quota.Cost{
 		Limit:  r.ask.Limit,
 		Key:    r.ask.Key,
-		Amount: cost - r.ask.Amount,
+		Amount: s.cost - reserved,
 		Charge: quota.ChargeCallAlways,
 	}
-	if d := l.host.Proxy.Limiter().Take([]quota.Cost{difference}); d.Verdict == quota.Wait {
+	isRefundNeeded := s.cost < reserved && r.decision.Remaining < reserved && !r.limit.Shadow
+	switch d := limiter.Take([]quota.Cost{difference}); {
+	case d.Verdict != quota.Wait:
+	case s.precedesResponse && isRefundNeeded:
+		l.await(d)
+	default:
 		l.settling.Go(func() { l.await(d) }) // the limiter keeps the answer until it is fetched
 	}
 }

@@ -38,7 +38,7 @@ type parameters struct {
 	maxTokens int64 // zero if the request sets no bound
 	choices   int64 // how many outputs each prompt gets, or zero for one
 	prompts   int64 // how many prompts a list of prompts has
-	hasWork   bool  // there is a key other than metadata and the items of a conversation
+	hasWork   bool  // there is a key other than the storedKeys
 
 	isBackground bool
 	isStream     bool
@@ -52,6 +52,13 @@ type parameters struct {
 type Edit struct {
 	Start, End int64
 	Text       string
+}
+
+// storedKeys are the keys that give a model no work: metadata, the items of a conversation, and the settings of an
+// agent's session.
+var storedKeys = []string{
+	"metadata", "items",
+	"access_programs", "agent", "expires_after", "prompt_cache_options", "review", "spend_control", "vault_ids",
 }
 
 // longestToken bounds the strings that are kept. It holds any known key, even if each letter is escaped.
@@ -116,6 +123,12 @@ func (r *Request) IsBackground() bool { return r.isBackground }
 
 // IsObject reports whether the scanned bytes are one complete JSON object.
 func (r *Request) IsObject() bool { return r.isClosed && !r.isInvalid }
+
+// MayBeObject reports whether the scanned bytes can be the beginning of one JSON object.
+func (r *Request) MayBeObject() bool { return !r.isInvalid }
+
+// IsStream reports whether the request asks for a stream.
+func (r *Request) IsStream() bool { return r.isStream }
 
 // UsageEdit returns the edit that sets stream_options.include_usage. ok is false unless the whole body was scanned,
 // and asks for a stream without its usage.
@@ -285,7 +298,7 @@ func (r *Request) setKey(key string) {
 		return
 	}
 	r.further.beginMember(key)
-	r.hasWork = r.hasWork || (key != "metadata" && key != "items")
+	r.hasWork = r.hasWork || !slices.Contains(storedKeys, key)
 	if strings.EqualFold(key, "model") { // servers that are written in Go ignore the case
 		r.models++
 	}
