@@ -76,8 +76,8 @@ type Cost struct {
 	Header                    string // the response header with the cost, in lower case
 
 	Weights          *WeightTable // if nil, each token costs 1
-	ReserveMaxTokens bool // an admitted request reserves the output that it allows
-	RequireMaxTokens bool // that output must also be left
+	ReserveMaxTokens bool         // an admitted request reserves the output that it allows
+	RequireMaxTokens bool         // that output must also be left
 	IncludeUsage     bool
 	RejectUnreadable bool // a request whose parameters cannot be read is rejected
 
