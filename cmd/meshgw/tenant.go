@@ -102,7 +102,7 @@ cancels the pending change, even if it repeats today's value.`,
 		}
 		ask.From = *from
 		if cmd.Flags().Changed("from") && *from == "" {
-			return api.TenantChange{}, fmt.Errorf("%w: --from is empty: expected period-end, a date or a time", errUsage)
+			return api.TenantChange{}, fmt.Errorf("%w: --from is empty: expected period-end or a date", errUsage)
 		}
 		if cmd.Flags().Changed("cell") {
 			ask.Cell = cell

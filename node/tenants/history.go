@@ -130,7 +130,9 @@ func (x *index) changesIn(name string, ids []uint64, kinds ...string) (changes [
 }
 
 // appendChange adds the change in an entry, if it has one.
-func (x *index) appendChange(all []terms.Change, kind, name string, id uint64, r record, version uint64) []terms.Change {
+func (x *index) appendChange(
+	all []terms.Change, kind, name string, id uint64, r record, version uint64,
+) []terms.Change {
 	if version == 0 || (kind != kindQuotas && r.plan == "") {
 		return all
 	}

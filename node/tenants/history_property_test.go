@@ -124,7 +124,7 @@ func TestTheHistoryHasTheTermsThatRequestsHad(t *testing.T) {
 
 func TestNodesThatHaveMetReportTheSameDates(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(4) {
+	for _, seed := range []uint64{0, 1, 2, 36} { // with 36, a repeated value overrules the change of another ID
 		rng := rand.New(rand.NewPCG(seed, 1))
 		nodes := []*replica{newSeller(t), newSeller(t), newSeller(t)}
 		skews := []time.Duration{0, -time.Minute, time.Minute}

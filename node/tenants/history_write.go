@@ -26,17 +26,19 @@ func (d *draft) setTerm(name string, ids []uint64, c terms.Change) {
 
 	changes = append(changes, c)
 	after := terms.NewTimeline(changes, c.Setting)
-	for _, old := range changes {
-		// Without this deletion, a cancelled change would return when the entry that cancelled it is replaced.
-		if old.Setting == c.Setting && old.IsScheduled() && !after.Has(old) {
+	cancelled := slices.DeleteFunc(changes, func(old terms.Change) bool {
+		return old.Setting != c.Setting || !old.IsScheduled() || after.Has(old)
+	})
+	written := forEachID(c, ids)
+	if d.isSameWithout(name, cancelled, written) { // so that repeated calls do not fill the history
+		for _, old := range cancelled {
 			d.deleteFromHistory(old.Entry)
 		}
 	}
-	changes = slices.DeleteFunc(changes, d.isDeleted)
 
 	var added []terms.Change
 	if c.IsScheduled() || (c.Value != before.Value && d.find(name) != nil) {
-		added = forEachID(c, ids)
+		added = written
 	}
 	if c.IsScheduled() {
 		d.addToHistory(name, added)
@@ -46,7 +48,7 @@ func (d *draft) setTerm(name string, ids []uint64, c terms.Change) {
 	if c.Setting == terms.Quotas {
 		kind = kindQuotas
 	}
-	added = append(added, d.copiesBeforeReplacing(kind, name, ids, changes)...)
+	added = slices.Concat(added, d.copiesBeforeReplacing(kind, name, ids, written))
 	if d.hasRoom(name, len(added)) {
 		d.addToHistory(name, added)
 	} else {
@@ -57,22 +59,32 @@ func (d *draft) setTerm(name string, ids []uint64, c terms.Change) {
 }
 
 // copiesBeforeReplacing returns the changes in the entries of one kind, unless the history is the same without them.
-func (d *draft) copiesBeforeReplacing(kind, name string, ids []uint64, changes []terms.Change) []terms.Change {
-	setting := settingOf(kind)
+// written has the changes that replace them.
+func (d *draft) copiesBeforeReplacing(kind, name string, ids []uint64, written []terms.Change) []terms.Change {
 	replaced := d.changesIn(name, ids, kind)
-	others := slices.DeleteFunc(slices.Clone(changes), func(c terms.Change) bool {
-		return slices.Contains(replaced, c)
-	})
-	if terms.SameHistory(terms.NewTimeline(changes, setting), terms.NewTimeline(others, setting)) {
+	if d.isSameWithout(name, replaced, written) {
 		return nil
 	}
 	return replaced
 }
 
+// isSameWithout reports whether the history of a name, with the written changes, needs none of some other changes.
+// It compares all spans, because a change that repeats a value may still have overruled the change of a removed ID.
+func (d *draft) isSameWithout(name string, dropped, written []terms.Change) bool {
+	if len(dropped) == 0 {
+		return true
+	}
+	ids := d.idsOf(name)
+	recorded := slices.DeleteFunc(d.recordedChanges(name), d.isDeleted)
+	lifetimes := d.lifetimesOf(name, ids, recorded)
+	all := slices.Concat(recorded, d.changesIn(name, ids, termKinds...), written)
+	rest := slices.DeleteFunc(slices.Clone(all), func(c terms.Change) bool { return slices.Contains(dropped, c) })
+	return slices.Equal(terms.Spans(all, lifetimes, 0, terms.Forever), terms.Spans(rest, lifetimes, 0, terms.Forever))
+}
+
 // recordRemoval adds what the history needs once the t/, p/ and o/ entries of a tenant are deleted.
 func (d *draft) recordRemoval(a *account) {
 	d.dropEndedHistory(a.name)
-	changes := slices.DeleteFunc(d.changesOf(a.name, a.ids), d.isDeleted)
 	now := millisecondsOf(d.now)
 	created := d.settingsOf(a.name, a.ids).created * 1000
 	added := forEachID(terms.Change{
@@ -85,11 +97,11 @@ func (d *draft) recordRemoval(a *account) {
 	added = slices.Concat(
 		added,
 		d.changesIn(a.name, a.ids, kindCreation),
-		d.copiesBeforeReplacing(kindPlan, a.name, a.ids, changes),
-		d.copiesBeforeReplacing(kindQuotas, a.name, a.ids, changes),
+		d.copiesBeforeReplacing(kindPlan, a.name, a.ids, nil),
+		d.copiesBeforeReplacing(kindQuotas, a.name, a.ids, nil),
 	)
 	// A tenant that has a history gets its end even beyond the bounds, which adds at most four entries for each ID.
-	hasHistory := slices.ContainsFunc(changes, func(c terms.Change) bool { return c.Entry != "" })
+	hasHistory := len(d.recordedChangesOf(a.name, a.ids)) > 0
 	if !hasHistory && !d.hasRoom(a.name, len(added)) {
 		d.warn("the history is full, so it will lack tenant %s, and an import can create that tenant again: %s",
 			a.name, historyBound)

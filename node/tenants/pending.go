@@ -111,11 +111,14 @@ func (x *index) countPending(a *account, change int) {
 
 // Run updates the index when pending changes begin, until ctx ends.
 func (s *Store) Run(ctx context.Context) {
-	loop.Every(ctx, time.Second, func(time.Time) {
+	const longest = time.Second // the clock may be set, and other changes may arrive
+	for pause := longest; loop.Pause(ctx, pause); {
 		s.mu.Lock()
-		defer s.mu.Unlock()
 		s.beginDueChanges()
-	})
+		left := min(s.index.nextDue-s.cfg.Now().UnixMilli(), longest.Milliseconds())
+		s.mu.Unlock()
+		pause = time.Duration(max(left, 1)) * time.Millisecond
+	}
 }
 
 // beginDueChanges loads the tenants again whose pending changes have begun. The caller holds s.mu.

@@ -94,14 +94,22 @@ func (d *draft) setBillingDay(name string, ids []uint64, day *int) error {
 	return nil
 }
 
-// warnOfNewPlan warns of each long quota that has another count for a tenant's new plan.
+// warnOfNewPlan warns of each long quota that has another count for a tenant's new plan. An own quota is
+// shared by all plans.
 func (d *draft) warnOfNewPlan(name, plan string) {
 	a := d.find(name)
 	if a == nil {
 		return
 	}
+	beginsInLaterPeriod := d.begins >= live.TenantCycle(a.tenant.CompiledTenant).PeriodAt(d.now).End.UnixMilli()
 	for _, l := range d.tables[0].Limits() {
 		before := l.For(a.tenant.CompiledTenant)
+		isOwn := slices.ContainsFunc(a.tenant.OwnQuotas, func(q routetable.OwnQuota) bool {
+			return q.Limit == l.Name && q.Quota != 0
+		})
+		if isOwn || (beginsInLaterPeriod && before.Per == routetable.Month) {
+			continue
+		}
 		if before.IsLongQuota() && before != cmp.Or(l.PlanRates[plan], l) {
 			d.warn("limit %s counts the plan %s separately, so the use under the plan %s does not reduce its quota",
 				l.Name, plan, a.tenant.Plan)

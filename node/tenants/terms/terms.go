@@ -134,9 +134,6 @@ func (t Timeline) EndedBefore(horizon int64) (version uint64) {
 	return version
 }
 
-// SameHistory reports whether two timelines have the same values at all times.
-func SameHistory(a, b Timeline) bool { return slices.Equal(a.segments(), b.segments()) }
-
 // A segment is a value of a setting. It lasts until the next segment begins.
 type segment struct {
 	from            int64
