@@ -65,7 +65,7 @@ func TestTheExamplesOfTheGuidesWorkAsWritten(t *testing.T) {
 		"aggregation.md", "backup.md", "cache.md", "changes.md", "error-pages.md", "kong.md", "limits.md", "nginx.md",
 		"rewrites.md", "route-files.md", "routing.md", "traefik.md", "canary-rollouts.md",
 		"upstreams.md", "caddy.md", "haproxy.md", "from-envoy.md", "counting-by-status.md",
-		"token-limits.md", "models.md", "sell-an-api.md", "monthly-quotas.md", "cells.md", "maintenance.md",
+		"token-limits.md", "models.md", "sell-an-api.md", "monthly-quotas.md", "plan-changes.md", "cells.md", "maintenance.md",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
