@@ -38,6 +38,10 @@ type TenantQuota struct {
 	Reset bool      `json:"reset,omitzero"` // With `month`, whether the row has begun with a reset. The earlier use has its own row.
 	Since time.Time `json:"since,omitzero"` // With `month`, when the row was first used or was reset. It is absent if the row is reconstructed.
 
+	// With `month`, when the tenant had the row's plans within the period, whether or not it sent requests. Reconstructed
+	// spans are left out. The spans of a running period follow the pending changes to its end.
+	Spans *[]TenantSpan `json:"spans,omitempty"`
+
 	// With `month`, what distinguishes a stored tenant from others that have had its name.
 	TenantID string `json:"tenant_id,omitempty"`
 

@@ -315,6 +315,10 @@ func (s sample) dump(t *testing.T, n *Node) string {
 	}
 	if sampleTimes[s.name] <= sampleTimes["0.10.0"] {
 		dropExportFields(dump["/v1/tenant-export"], "plan_changed", "quotas_changed")
+		rows, _ := dump["/v1/tenant-usage"].(map[string]any)["rows"].([]any)
+		for _, row := range rows {
+			delete(row.(map[string]any), "spans")
+		}
 	}
 	var list struct{ Tenants []struct{ Name string } }
 	if err := json.Unmarshal(get("/v1/tenants"), &list); err != nil {

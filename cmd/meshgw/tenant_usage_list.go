@@ -6,6 +6,7 @@ import (
 	"io"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -74,7 +75,7 @@ func writeUsageCSV(w io.Writer, list api.TenantUsagePage) error {
 	records := [][]string{
 		{
 			"tenant", "limit", "plan", "counts", "from", "until", "quota", "used", "reset", "incomplete",
-			"extra", "overage", "since", "reconstructed", "estimated",
+			"extra", "overage", "since", "reconstructed", "estimated", "spans",
 		},
 	}
 	for _, row := range list.Rows {
@@ -98,9 +99,22 @@ func writeUsageCSV(w io.Writer, list api.TenantUsagePage) error {
 			since,
 			strconv.FormatBool(row.Reconstructed),
 			strconv.FormatInt(row.Estimated, 10),
+			formatSpans(row.Spans),
 		})
 	}
 	return csv.NewWriter(w).WriteAll(records)
+}
+
+// formatSpans returns each span as FROM/UNTIL, separated by spaces. spans may be nil.
+func formatSpans(spans *[]api.TenantSpan) string {
+	if spans == nil {
+		return ""
+	}
+	var all []string
+	for _, span := range *spans {
+		all = append(all, span.From.Format(time.RFC3339Nano)+"/"+span.Until.Format(time.RFC3339Nano))
+	}
+	return strings.Join(all, " ")
 }
 
 const monthNames = `(jan|feb|mar|apr|may|jun|jul|aug|sept?|oct|nov|dec|` +

@@ -98,7 +98,11 @@ func (a Admin) auditTenant() *admincalls.Audit {
 
 func (a Admin) listTenantUsage(r *admincalls.Request) (any, error) {
 	limit := cmp.Or(r.Query.Int("limit"), api.MaxTenantBatch)
-	return a.Statements.page(r.Query.Text("month"), r.Query.Text("after"), limit)
+	page, err := a.Statements.page(r.Query.Text("month"), r.Query.Text("after"), limit)
+	for i := range page.Rows {
+		a.Statements.addSpans(page.Rows[i].Tenant, &page.Rows[i].TenantQuota)
+	}
+	return page, err
 }
 
 // tenantUsageIn returns what a tenant has used of its monthly quotas in the period that ends in a month. Errors are
@@ -107,6 +111,9 @@ func (a Admin) tenantUsageIn(name, month string) (api.TenantUsage, error) {
 	usage, err := a.Statements.ofTenant(name, month)
 	if err != nil {
 		return usage, err
+	}
+	for i := range usage.Limits {
+		a.Statements.addSpans(name, &usage.Limits[i])
 	}
 	if tenant := a.Limits.FindTenant(name); tenant != nil {
 		usage.Plan = tenant.Plan
