@@ -46,7 +46,8 @@ func TestAnOwnQuotaAndOverageContinueTheCount(t *testing.T) {
 	p.run("tenants", "tenant put acme --quota calls= --wait all")
 	p.wantAmounts("acme", api.TenantQuota{Limit: 3, Used: 8, Overage: 2}) // the statement still bills it
 	p.run("tenants", "tenant usage acme -o csv --month "+month.String(), ",6,8,false,false,0,2,")
-	p.run("tenants", "tenant import --wait all "+export, "changed the own quotas of 1 tenant")
+	p.run("tenants", "tenant import --wait all "+export, "kept the own quotas of 1 tenant")
+	p.run("tenants", "tenant put acme --quota calls=6 --wait all")
 	p.setClocks(month+1, 2)
 	p.wantAmounts("acme", api.TenantQuota{Limit: 6, Remaining: 6})
 }
