@@ -55,12 +55,15 @@ func (r *resets) forget() {
 
 // Ended implements http2.Handler. It closes the connection of a client with too many early resets.
 // Other gateways are exempt: they forward requests of many clients, and each of these is checked
-// where it connects. So are the Envoys that call the rate limit service.
+// where it connects. So are the Envoys of --envoys, and those that call the rate limit service.
 func (h *h2Conn) Ended(stream *http2.Stream, reset bool) {
 	s := h.client.server
 	h.endedAt.Store(moment(s.pauses.Now()))
 	isGateway := h.client.isLink || h.isEnvoy.Load()
 	if isGateway || (!reset && !h.resets.nonZero.Load()) {
+		return
+	}
+	if exchange.ContainsAddr(s.settings.Load().identity.Envoys, h.client.peer) {
 		return
 	}
 	now := time.Now()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"runtime"
 	"slices"
@@ -234,6 +235,21 @@ func TestClientThatResetsItsStreamsIsClosedOverTLS(t *testing.T) {
 		ln <- far
 		rawHTTP2Over(t, tls.Client(near, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}), http2.Setting{ID: http2.SettingInitialWindowSize}).resetStreams()
 	})
+}
+
+func TestAnEnvoyThatPassesOnManyCancellationsKeepsItsConnection(t *testing.T) {
+	g := startGateway(t, dataplane.Config{Envoys: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}, answering("ok"))
+	c := dialRawHTTP2(t, g.addr)
+	const last = 2*10_000 + 1
+	for id := uint32(1); id < last; id += 2 {
+		if err := errors.Join(c.get(id, "/"), c.WriteRSTStream(id, http2.ErrCodeCancel)); err != nil {
+			t.Fatalf("stream %d: %v", id, err)
+		}
+	}
+	if err := c.get(last, "/"); err != nil {
+		t.Fatal(err)
+	}
+	c.until(poll.Patience, func(f http2.Frame) bool { return f.Header().StreamID == last })
 }
 
 func TestClientThatCancelsLessThanItAsksIsServed(t *testing.T) {

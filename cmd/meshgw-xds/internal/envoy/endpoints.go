@@ -49,6 +49,7 @@ func assignment(name string, levels ...level) *endpoint.ClusterLoadAssignment {
 	used := map[netip.AddrPort]bool{}
 	for priority, l := range levels {
 		group := &endpoint.LocalityLbEndpoints{Locality: &core.Locality{Region: l.region}, Priority: uint32(priority)}
+		weights := wholeWeights(l.hosts)
 		for _, h := range l.hosts {
 			if used[h.Address] {
 				continue
@@ -56,7 +57,7 @@ func assignment(name string, levels ...level) *endpoint.ClusterLoadAssignment {
 			used[h.Address] = true
 			e := proxyless.LbEndpoint(h.Address)
 			e.Metadata = l.metadata
-			e.LoadBalancingWeight = wrapperspb.UInt32(max(1, uint32(math.Round(h.Weight))))
+			e.LoadBalancingWeight = wrapperspb.UInt32(weights[h.Address])
 			if h.Unhealthy {
 				e.HealthStatus = core.HealthStatus_UNHEALTHY
 			}
@@ -65,6 +66,31 @@ func assignment(name string, levels ...level) *endpoint.ClusterLoadAssignment {
 		all.Endpoints = append(all.Endpoints, group)
 	}
 	return all
+}
+
+// wholeWeights returns the weight of each address as the whole number that Envoy needs. The addresses of a host name
+// have fractions of its weight, and an address that several endpoints share has their sum.
+func wholeWeights(hosts []Host) map[netip.AddrPort]uint32 {
+	const (
+		precision = 1000    // keeps the error of rounding small even for a name with hundreds of addresses
+		maxSum    = 1 << 31 // Envoy rejects a sum that does not fit into 32 bits
+	)
+	exact := make(map[netip.AddrPort]float64, len(hosts))
+	sum := 0.0
+	scale := 1.0
+	for _, h := range hosts {
+		exact[h.Address] += h.Weight
+		sum += h.Weight
+		if h.Weight != math.Trunc(h.Weight) {
+			scale = precision
+		}
+	}
+	scale = min(scale, maxSum/sum)
+	whole := make(map[netip.AddrPort]uint32, len(exact))
+	for address, weight := range exact {
+		whole[address] = max(1, uint32(math.Round(weight*scale)))
+	}
+	return whole
 }
 
 // regionsOf returns one level for each region, for an Envoy with routes of its own. No node can serve such an Envoy's
