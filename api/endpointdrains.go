@@ -41,7 +41,7 @@ func (d EndpointDrain) Text() string {
 type EndpointDrainChange struct {
 	Drains        []EndpointDrain `json:"drains"`                // The drains that have begun or ended.
 	RoutesVersion uint64          `json:"routes_version"`        // The version of the node's route table.
-	Unconfirmed   []string        `json:"unconfirmed,omitempty"` // The nodes that have not confirmed in time that they have saved the change and apply it.
+	Unconfirmed   []string        `json:"unconfirmed,omitempty"` // The nodes that have not confirmed in time that they have saved the change and apply it. Late Envoys follow, and their entries begin with `Envoy `.
 	UsedBy        []string        `json:"used_by,omitempty"`     // The other upstreams that still use an endpoint that was drained only for some upstreams.
 	Remaining     []EndpointDrain `json:"remaining,omitempty"`   // The drain for all upstreams, if it still applies after the drains for some upstreams have ended.
 	Warnings      []Mistake       `json:"warnings,omitempty"`    // The upstreams that the drain leaves without an endpoint.

@@ -12,6 +12,9 @@ type EndpointUse struct {
 	URL        string       `json:"url"`        // The endpoint's URL.
 	Nodes      []NodeUse    `json:"nodes"`      // The use by each node, ordered by name.
 	Unanswered []Unanswered `json:"unanswered"` // The nodes that did not respond, and may still use the endpoint.
+
+	LateEnvoys      []string `json:"late_envoys,omitempty"`   // The Envoys that may still send requests to the endpoint, each with the reason.
+	EnvoyWaitMillis int64    `json:"envoy_wait_ms,omitempty"` // The milliseconds until the last requests that Envoys may have sent directly have a response or time out.
 }
 
 // NodeUse is the use of an endpoint by one node.
@@ -31,7 +34,7 @@ func (u EndpointUse) IsTCP() bool {
 	return slices.ContainsFunc(u.Nodes, func(n NodeUse) bool { return n.TCP })
 }
 
-// Blockers lists the nodes that use the endpoint or may do so, each with the reason. version
+// Blockers lists the nodes and Envoys that use the endpoint or may do so, each with the reason. version
 // is the table that drains the endpoint. If the list is empty, the endpoint can be
 // stopped.
 func (u EndpointUse) Blockers(version uint64) (all []string) {
@@ -60,6 +63,12 @@ func (u EndpointUse) Blockers(version uint64) (all []string) {
 	}
 	for _, n := range u.Unanswered {
 		all = append(all, fmt.Sprintf("%s does not respond and may still send %s: %s", n.Node, unit, n.Reason))
+	}
+	for _, envoy := range u.LateEnvoys {
+		all = append(all, envoy+" may still send requests")
+	}
+	if u.EnvoyWaitMillis > 0 && len(u.LateEnvoys) == 0 {
+		all = append(all, "Envoy does not report its direct requests, so they get their timeout of one minute to end")
 	}
 	return all
 }

@@ -35,7 +35,7 @@ type Maintenance struct {
 type MaintenanceChange struct {
 	Maintenance
 	Confirmed   int      `json:"confirmed"`             // the number of nodes that have applied the change
-	Unconfirmed []string `json:"unconfirmed,omitempty"` // nodes that are unreachable, late, or too old for maintenance mode
+	Unconfirmed []string `json:"unconfirmed,omitempty"` // The nodes that are unreachable, late, or too old for maintenance mode. Late Envoys follow, and their entries begin with `Envoy `.
 	Warnings    []string `json:"warnings,omitempty"`    // why the change may not have the intended effect
 }
 

@@ -38,7 +38,7 @@ type RegionDrain struct {
 type RegionDrainChange struct {
 	RegionDrain
 	Confirmed   int           `json:"confirmed"`             // The number of nodes that have saved the change.
-	Unconfirmed []string      `json:"unconfirmed,omitempty"` // The nodes that are unreachable, late, or too old for drains of regions.
+	Unconfirmed []string      `json:"unconfirmed,omitempty"` // The nodes that are unreachable, late, or too old for drains of regions. Late Envoys follow, and their entries begin with `Envoy `.
 	Stranded    []string      `json:"stranded,omitempty"`    // The upstreams that keep using the drained region, because no other region can take their requests.
 	Remaining   []RegionScope `json:"remaining,omitempty"`   // The other drains that still apply to the endpoints whose drain has ended.
 }

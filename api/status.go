@@ -52,6 +52,8 @@ type Status struct {
 	HTTPSRedirect bool     `json:"https_redirect,omitempty"` // Whether the node has the setting `--https-redirect`.
 	ProxyHeaders  []string `json:"proxy_headers,omitempty"`  // The headers that the node's settings accept only from trusted proxies, in lower case.
 
+	HasEnvoys bool `json:"has_envoys,omitempty"` // Whether a meshgw-xds reports Envoys to some member. `GET /v1/envoys` lists them.
+
 	Features map[string]json.RawMessage `json:"features,omitempty"` // What optional features report, by feature name.
 }
 

@@ -10,9 +10,11 @@ import (
 
 // Wait counts the nodes that serve a version of the route table.
 type Wait struct {
-	Wanted int         `json:"wanted"` // The number of nodes that must serve the version.
+	Wanted int         `json:"wanted"` // The number of nodes that must serve the version, plus one for each entry of `late_envoys`.
 	Held   int         `json:"held"`   // The number of nodes that serve the version.
 	Late   []DriftNode `json:"late"`   // The members that serve an older version or are unreachable.
+
+	LateEnvoys []string `json:"late_envoys,omitempty"` // The Envoys that have not acknowledged the version, each with the reason. Only a wait for all nodes includes Envoys.
 }
 
 // Done reports whether enough nodes serve the version.
@@ -20,9 +22,9 @@ func (w Wait) Done() bool { return w.Held >= w.Wanted }
 
 // Confirmations counts the nodes that have applied a change and have saved it.
 type Confirmations struct {
-	Wanted int      `json:"wanted"` // The number of nodes that must confirm the change.
+	Wanted int      `json:"wanted"` // The number of nodes that must confirm the change, plus one for each late Envoy.
 	Held   int      `json:"held"`   // The number of nodes that have confirmed it. If this is below `wanted`, the wait has failed.
-	Late   []string `json:"late"`   // The names of the nodes that have not confirmed it.
+	Late   []string `json:"late"`   // The names of the nodes that have not confirmed it. For a ban, late Envoys follow, and their entries begin with `Envoy `.
 }
 
 // Done reports whether enough nodes have confirmed the change.

@@ -22,6 +22,7 @@ func newReporter(n *Node) *status.Reporter {
 		Drift:         &n.drift,
 		Limits:        n.limitAdmin(),
 		Sets:          n.sets,
+		Envoys:        n.envoys,
 		Secrets:       n.secrets,
 		Tenants:       n.tenants,
 		MeshTLS:       n.meshTLS,

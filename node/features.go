@@ -66,10 +66,11 @@ type features struct {
 // create makes the features of n. It opens and starts nothing.
 func (fs *features) create(n *Node) {
 	fs.host = feature.Host{
-		Node: n.self.Config.Node.Name,
-		Log:  n.self.Log,
-		Now:  n.self.Now,
-		Mesh: featureMesh{n.mesh, n.members, n.calls},
+		Node:   n.self.Config.Node.Name,
+		Log:    n.self.Log,
+		Now:    n.self.Now,
+		Mesh:   featureMesh{n.mesh, n.members, n.calls},
+		Envoys: n.AwaitEnvoys,
 	}
 	fs.all = append(fs.all, listFeatures(&fs.host, n)...)
 }

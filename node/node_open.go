@@ -192,6 +192,7 @@ func (n *Node) loadStates() (err error) {
 		return err
 	}
 	n.sets = endpointsets.New(cfg.Node.Name, cfg.Node.Region, self.Now, func() { n.plane.RefreshEndpoints() })
+	n.envoys = newEnvoys(n)
 	n.drains = newEndpointDrains(n)
 	n.secrets = secrets.New(self.HasKeyring, self.Now, n.tablesInService, n.secretsChanged)
 	n.tickets = rotating.New(rotating.Config{

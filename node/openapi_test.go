@@ -130,6 +130,8 @@ func (d *description) changeRoutes(gateway string) {
 	d.call("POST /v1/endpoints/drain", `{"url": "http://192.0.2.1"}`, http.StatusNotFound)
 	d.call("GET /v1/endpoints/drains", "", http.StatusOK)
 	d.call("POST /v1/endpoints/undrain", endpoint, http.StatusOK)
+	d.call("POST /v1/envoys/report", `{"streams": [{"stream": "1", "id": "edge", "address": "edge", "open_ms": 1}]}`, http.StatusUnprocessableEntity)
+	d.call("POST /v1/envoys/report", `{"streams": []}`, http.StatusOK)
 	d.call("POST /v1/features/cache/purge", `{"route": "none"}`, http.StatusNotFound)
 	d.call("POST /v1/routes?source=controller&strict=false", fixedResponse("owned"), http.StatusOK)
 	d.call("POST /v1/routes", `{"routes": [{"name": "broken", "upstream": "missing"}]}`, http.StatusUnprocessableEntity)

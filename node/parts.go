@@ -30,7 +30,7 @@ func (n *Node) earlyParts(enrollment part.Part) []part.Part {
 		meshroutes.Part(n.routes),
 		n.limitAdmin().Part(n.limitState),
 		n.limitState.Books().Part(),
-		n.bans.Part(n.calls.Confirming()),
+		n.bans.Part(n.calls.Confirming(), n.AwaitEnvoys),
 		n.sets.Part(n.self.Log),
 		n.drains.Part(),
 		secrets.Admin{Secrets: n.secrets, Routes: n.routes, Mesh: n.calls.Confirming()}.Part(),
@@ -54,6 +54,7 @@ func (n *Node) lateParts() []part.Part {
 	all := []part.Part{
 		n.availability.Part(func() api.Node { return n.Status().Node }, &n.drift),
 		n.calls.Part(),
+		n.envoys.Part(),
 		n.FailedMembers().Part(),
 		n.keys.Part(&n.self.Node, n.mesh),
 		n.usageAdmin().Part(),

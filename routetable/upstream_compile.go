@@ -427,3 +427,6 @@ func compileOnDemand(d *OnDemand) *CompiledOnDemand {
 		Wait:  time.Duration(valueOr(d.Wait, Duration(30*time.Second))),
 	}
 }
+
+// DefaultResponseTimeout is how long a request waits for the head of its response if its route sets no timeout.
+const DefaultResponseTimeout = defaultResponse

@@ -101,7 +101,8 @@ func (b *bootstrap) complete(listener string, servers []string) error {
 		b.Servers = append(b.Servers, server)
 	}
 	name, _ := os.Hostname()
-	b.ID = cmp.Or(name, "envoy") // Envoy needs an ID, which appears only in logs
+	// Nodes tell Envoys apart by their ID and address, and several Envoys may share a machine.
+	b.ID = fmt.Sprintf("%s:%d", cmp.Or(name, "envoy"), b.HTTP.Port)
 	return nil
 }
 

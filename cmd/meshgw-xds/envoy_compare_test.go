@@ -82,7 +82,7 @@ func tryApply(tb testing.TB, n *nodetest.Node, upstreams, routes list) error {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	_, err = n.Admin.Apply(tb.Context(), file, api.ApplyOptions{Prune: true, Wait: "all"})
+	_, err = n.Admin.Apply(tb.Context(), file, api.ApplyOptions{Prune: true})
 	return err
 }
 

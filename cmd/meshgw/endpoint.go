@@ -39,6 +39,9 @@ the endpoint. It prints a warning if an upstream has no other healthy endpoint.
 The drain lasts until you run 'meshgw endpoint undrain', or remove the endpoint from the
 route table. Other changes of the table and rollbacks do not end it.
 
+Envoy does not report its requests. If Envoys call the endpoint directly, the command
+therefore waits for another minute, which is the timeout of these requests.
+
 With --keep-sessions, the endpoint gets no new clients, but clients with a sticky session
 keep using it. The command then only waits until all nodes have applied the change. Run
 drain again without the flag before you stop the endpoint.
@@ -51,7 +54,8 @@ or upstreams that may still send requests, and the drain stays in effect.`,
 		Args:    cobra.ExactArgs(1),
 	}
 	var ask api.EndpointDrainRequest
-	timeout := cmd.Flags().Duration("timeout", time.Minute, "how long to wait")
+	timeout := cmd.Flags().
+		Duration("timeout", time.Minute, "how long to wait; the default grows by the wait for Envoy's requests")
 	cmd.Flags().BoolVar(&ask.KeepSessions, "keep-sessions", false,
 		"send the endpoint no new clients, but let clients with a sticky session keep using it")
 	cmd.Flags().StringSliceVar(&ask.Upstreams, "upstream", nil,
@@ -67,7 +71,14 @@ or upstreams that may still send requests, and the drain stays in effect.`,
 		if err != nil {
 			return err
 		}
-		return waitDrained(cmd.Context(), cmd.OutOrStdout(), client, ask.URL, version, ask.KeepSessions, *timeout)
+		wait := drainWait{
+			endpoint:         ask.URL,
+			version:          version,
+			keepSessions:     ask.KeepSessions,
+			timeout:          *timeout,
+			isDefaultTimeout: !cmd.Flags().Changed("timeout"),
+		}
+		return waitDrained(cmd.Context(), cmd.OutOrStdout(), client, wait)
 	})
 }
 
@@ -186,6 +197,8 @@ func endDrain(ctx context.Context, warn io.Writer, client *api.Client, scope api
 			"meshgw endpoint undrain %s", scope.URL, c.Remaining[0].By, printable.ShellWord(scope.URL))
 	case len(c.Drains) == 0:
 		return unlisted
+	case slices.ContainsFunc(c.Unconfirmed, api.NamesEnvoy):
+		return unreachedError(c.Unconfirmed)
 	case len(c.Unconfirmed) > 0:
 		const format = "warning: the change is saved, but not confirmed by %s. " +
 			"An unreachable node applies it when it reconnects.\n"
@@ -299,19 +312,22 @@ const (
 	idleSettled = time.Second // longer than the pause between two attempts of a request
 )
 
-// waitDrained waits until no node uses the endpoint, and prints the nodes that still do. version
-// is the table at the time of the drain. With keepSessions, the requests of sticky clients don't count.
-func waitDrained(
-	ctx context.Context,
-	w io.Writer,
-	client *api.Client,
-	endpoint string,
-	version uint64,
-	keepSessions bool,
-	timeout time.Duration,
-) error {
+// drainWait says what waitDrained waits for.
+type drainWait struct {
+	endpoint     string
+	version      uint64 // of the table at the time of the drain
+	keepSessions bool   // the requests of sticky clients don't count
+
+	timeout          time.Duration
+	isDefaultTimeout bool // the wait for Envoy's requests is added to it
+}
+
+// waitDrained waits until no node or Envoy uses the endpoint, and prints those that still do.
+func waitDrained(ctx context.Context, w io.Writer, client *api.Client, wait drainWait) error {
+	endpoint := wait.endpoint
 	printed := ""
-	deadline := time.Now().Add(timeout)
+	deadline := time.Now().Add(wait.timeout)
+	hasAwaitedEnvoy := false
 	var idleSince time.Time
 	for {
 		use, err := client.EndpointUse(ctx, endpoint)
@@ -320,7 +336,8 @@ func waitDrained(
 		}
 		failure := "cannot be stopped yet"
 		hasSessions := slices.ContainsFunc(use.Nodes, func(n api.NodeUse) bool { return n.KeepsSessions })
-		if keepSessions {
+		if wait.keepSessions {
+			use.EnvoyWaitMillis = 0
 			failure = "may still get new clients"
 			for i := range use.Nodes {
 				use.Nodes[i].KeepsSessions = false
@@ -328,7 +345,13 @@ func waitDrained(
 			}
 		}
 		now := time.Now()
-		busy := use.Blockers(version)
+		if use.EnvoyWaitMillis > 0 && len(use.LateEnvoys) == 0 && !hasAwaitedEnvoy {
+			hasAwaitedEnvoy = true
+			if wait.isDefaultTimeout {
+				deadline = deadline.Add(time.Duration(use.EnvoyWaitMillis) * time.Millisecond)
+			}
+		}
+		busy := use.Blockers(wait.version)
 		switch text := strings.Join(busy, "\n  "); {
 		case text != "" && now.After(deadline):
 			return fmt.Errorf("%s %s:\n  %s", endpoint, failure, text)
@@ -340,7 +363,7 @@ func waitDrained(
 			}
 			printed = text
 			idleSince = time.Time{}
-		case keepSessions:
+		case wait.keepSessions:
 			sessions := "Its sticky sessions go on."
 			if !hasSessions {
 				sessions = "Another drain or its weight in the route table has already ended its sticky sessions."
@@ -362,6 +385,9 @@ func waitDrained(
 				why = "no node has a connection to it"
 			}
 			printf(w, "%s can be stopped: %s (%s checked)\n", endpoint, why, prose.Count(len(use.Nodes), "node"))
+			if hasAwaitedEnvoy {
+				printf(w, "A response that Envoy has been streaming for over a minute may still be running.\n")
+			}
 			return nil
 		}
 		if !loop.Pause(ctx, idleStep) {

@@ -32,8 +32,8 @@ func maintenanceOnCommand() *cobra.Command {
 'meshgw maintenance off'. The routes do not change. HOST can be a wildcard such as
 '*.example.com', or '*' for all hosts. Running the command again replaces the options.
 
-The command waits until all nodes have applied the change. It exits with 1 if a node has
-not confirmed the change within a few seconds. The change stays in effect on the other nodes.`,
+The command waits until all nodes and Envoys have applied the change. It exits with 1 if one
+has not confirmed the change within a few seconds. The change stays in effect on the others.`,
 		Example: `  meshgw maintenance on shop.example.com
   meshgw maintenance on shop.example.com --allow 192.0.2.0/24 --page maintenance.html --retry-after 30m -m "database upgrade"`,
 		Args: cobra.ExactArgs(1),
@@ -89,7 +89,7 @@ func maintenanceOffCommand() *cobra.Command {
 		Use:   "off HOST",
 		Short: "Turn maintenance mode off for a host, on all nodes",
 		Long: `The command waits until all nodes serve HOST again. It exits with 1 if HOST is not in
-maintenance mode, or if a node has not confirmed the change within a few seconds.`,
+maintenance mode, or if a node or an Envoy has not confirmed the change within a few seconds.`,
 		Example: "  meshgw maintenance off shop.example.com",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -114,10 +114,7 @@ func reportMaintenance(cmd *cobra.Command, format string, c api.MaintenanceChang
 		return nil
 	})
 	if err == nil && len(c.Unconfirmed) > 0 {
-		return fmt.Errorf(
-			"the change is saved, but not confirmed by %s. An unreachable node applies it when it reconnects",
-			strings.Join(c.Unconfirmed, ", "),
-		)
+		return unreachedError(c.Unconfirmed)
 	}
 	return err
 }

@@ -29,8 +29,8 @@ func regionDrainCommand() *cobra.Command {
 The nodes of REGION keep accepting clients. The region remains the last resort, so an
 upstream that no other region can serve keeps working. The command names such upstreams.
 
-The command exits with 1 if a node has not confirmed the change within a few seconds.
-The change stays in effect on the other nodes.`,
+The command exits with 1 if a node or an Envoy has not confirmed the change within a few
+seconds. The change stays in effect on the other nodes.`,
 		Example: `  meshgw region drain eu -m "database migration"
   meshgw region drain eu --upstream shop`,
 		Args: cobra.ExactArgs(1),
@@ -57,7 +57,8 @@ func regionUndrainCommand() *cobra.Command {
 		Use:   "undrain REGION",
 		Short: "End the drain of a region",
 		Long: `The region gets its requests back gradually, as after an outage. The command exits with 1
-if there is no such drain, or if a node has not confirmed the change within a few seconds.`,
+if there is no such drain, or if a node or an Envoy has not confirmed the change within a
+few seconds.`,
 		Example: "  meshgw region undrain eu\n  meshgw region undrain eu --upstream shop",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -97,8 +98,7 @@ func reportRegionDrain(cmd *cobra.Command, format string, c api.RegionDrainChang
 		return nil
 	})
 	if err == nil && len(c.Unconfirmed) > 0 {
-		return fmt.Errorf("the change is saved, but not confirmed by %s. An unreachable node applies it when it "+
-			"reconnects", strings.Join(c.Unconfirmed, ", "))
+		return unreachedError(c.Unconfirmed)
 	}
 	return err
 }

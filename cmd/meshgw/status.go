@@ -76,14 +76,23 @@ func showStatus(ctx context.Context, w io.Writer, client *api.Client, format str
 	if err != nil {
 		return err
 	}
+	var envoys api.Envoys
+	if status.HasEnvoys {
+		if envoys, err = client.Envoys(ctx); err != nil {
+			return err
+		}
+	}
 	if format == "json" {
-		return printJSON(w, status)
+		return printJSON(w, struct {
+			api.Status
+			Envoys []api.Envoy `json:"envoys,omitempty"`
+		}{status, envoys.Envoys})
 	}
 	mesh, err := client.Mesh(ctx)
 	if err != nil {
 		return err
 	}
-	return printStatus(w, status, mesh)
+	return printStatus(w, status, mesh, envoys)
 }
 
 // redraw repeats show until ctx ends. It prints errors and continues, except for the
@@ -115,7 +124,7 @@ func redraw(ctx context.Context, w io.Writer, every time.Duration, show func(io.
 	}
 }
 
-func printStatus(w io.Writer, s api.Status, m api.Mesh) error {
+func printStatus(w io.Writer, s api.Status, m api.Mesh, envoys api.Envoys) error {
 	addMissingTrouble(s.Upstreams)
 	t := newTable(w)
 	build := s.Node.Version
@@ -128,6 +137,7 @@ func printStatus(w io.Writer, s api.Status, m api.Mesh) error {
 	printNodeProblems(t, s)
 	printMemberTrouble(t, m.Members)
 	printUpstreamTrouble(t, s.Upstreams)
+	printEnvoyTrouble(t, envoys)
 	printf(t, "listen\t%s\n", listenersText(s.Listen))
 	printf(t, "routes\tversion %d %s, %s overwritten, %s not served\n", s.Routes.Version, short(s.Routes.Digest),
 		prose.Count(s.Routes.Conflicts, "edit"), prose.Count(len(s.Routes.Pending), "object"))
@@ -144,6 +154,9 @@ func printStatus(w io.Writer, s api.Status, m api.Mesh) error {
 			when = "at " + source.LastWrite.Local().Format(time.DateTime)
 		}
 		printf(t, "source\t%s owns %s, last wrote %s\n", source.Name, source.Owns(), when)
+	}
+	if len(envoys.Envoys) > 0 {
+		printf(t, "envoys\t%d known\n", len(envoys.Envoys))
 	}
 	printFeatures(t, s)
 	if s.MeshID != "" {

@@ -219,7 +219,7 @@ func TestStatusShowsStatesInTheWordsOfTheStatusPage(t *testing.T) {
 	}
 	busy := node("c", api.MemberAlive)
 	busy.Node.State = api.StateShedding
-	if err := printStatus(&b, api.Status{Node: busy.Node}, api.Mesh{Members: []api.MeshNode{node("a", api.MemberAlive), node("b", api.MemberFailed), busy}}); err != nil {
+	if err := printStatus(&b, api.Status{Node: busy.Node}, api.Mesh{Members: []api.MeshNode{node("a", api.MemberAlive), node("b", api.MemberFailed), busy}}, api.Envoys{}); err != nil {
 		t.Fatal(err)
 	}
 	text := strings.Join(strings.Fields(b.String()), " ")
@@ -245,7 +245,7 @@ func TestStatusOfALargeMeshShowsRegionsAndWhatIsWrong(t *testing.T) {
 		m.Members = append(m.Members, n)
 	}
 	var b strings.Builder
-	if err := printStatus(&b, api.Status{}, m); err != nil {
+	if err := printStatus(&b, api.Status{}, m, api.Envoys{}); err != nil {
 		t.Fatal(err)
 	}
 	text := strings.Join(strings.Fields(b.String()), " ")
@@ -281,7 +281,7 @@ func TestStatusWarnsOfUnsharedCertificatesOnlyIfThereAreOtherNodes(t *testing.T)
 	status := api.Status{Certificates: &api.Certificates{Valid: 1, Until: time.Unix(0, 0), Local: true}}
 	for members, want := range map[int]bool{1: false, 2: true} {
 		var b strings.Builder
-		if err := printStatus(&b, status, api.Mesh{Members: make([]api.MeshNode, members)}); err != nil {
+		if err := printStatus(&b, status, api.Mesh{Members: make([]api.MeshNode, members)}, api.Envoys{}); err != nil {
 			t.Fatal(err)
 		}
 		if got := strings.Contains(b.String(), "set --keyring"); got != want {

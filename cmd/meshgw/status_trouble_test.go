@@ -27,7 +27,7 @@ func TestStatusPutsTroubleFirst(t *testing.T) {
 		{Node: api.Node{Name: "b"}, Status: api.MemberFailed},
 	}}
 	var b strings.Builder
-	if err := printStatus(&b, status, mesh); err != nil {
+	if err := printStatus(&b, status, mesh, api.Envoys{}); err != nil {
 		t.Fatal(err)
 	}
 	rest := strings.Join(strings.Fields(b.String()), " ")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -54,11 +55,28 @@ func withWaitingClient(
 }
 
 func unconfirmedError(c api.Confirmations) error {
+	if slices.ContainsFunc(c.Late, api.NamesEnvoy) {
+		return lateEnvoysError(c.Late)
+	}
 	err := fmt.Errorf("the change is saved, but only %d of %d nodes have confirmed it", c.Held, c.Wanted)
 	if len(c.Late) > 0 {
 		return fmt.Errorf("%w; no confirmation from %s", err, strings.Join(c.Late, ", "))
 	}
 	return err
+}
+
+// lateEnvoysError is the error of a change that all nodes have confirmed.
+func lateEnvoysError(late []string) error {
+	return errors.New("all nodes have the change, but not all Envoys:\nlate: " + strings.Join(late, "\nlate: "))
+}
+
+// unreachedError is the error of a change that waits for the nodes and the Envoys without being asked to.
+func unreachedError(unconfirmed []string) error {
+	if api.NamesEnvoy(unconfirmed[0]) { // nodes come first
+		return lateEnvoysError(unconfirmed)
+	}
+	const format = "the change is saved, but not confirmed by %s. An unreachable node applies it when it reconnects"
+	return fmt.Errorf(format, strings.Join(unconfirmed, ", "))
 }
 
 // pollInterval is short enough for smooth progress.
@@ -161,6 +179,9 @@ func printNodesWith(w io.Writer, s api.Status, version uint64, printed map[strin
 }
 
 func lateError(w api.Wait, version uint64, s api.Status) error {
+	if len(w.LateEnvoys) > 0 {
+		return lateEnvoysError(w.LateEnvoys)
+	}
 	lines := []string{fmt.Sprintf("only %d of %d nodes serve version %d", w.Held, w.Wanted, version)}
 	failed := map[string]bool{}
 	for _, m := range s.Members {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
+	"github.com/meshgw/meshgw/internal/state/confirm"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/quota/billing"
 	"github.com/meshgw/meshgw/routetable"
@@ -22,6 +23,8 @@ type Host struct {
 
 	// Mesh may be called once the node runs, but not by a constructor.
 	Mesh Mesh
+	// Envoys waits for the Envoys. Only a feature whose state meshgw-xds follows may use it.
+	Envoys confirm.Envoys
 	// Proxy is nil in a constructor. It is set before the first call of Feature.Prepare.
 	Proxy Proxy
 }

@@ -54,6 +54,8 @@ type Node interface {
 	// TrafficHistory returns the requests of the last hour. It may block, but returns when ctx ends. Errors are
 	// *api.Problem.
 	TrafficHistory(ctx context.Context, o api.TrafficHistoryOptions) (api.TrafficHistory, error)
+	// AwaitEnvoys waits until the Envoys have the state of the nodes, or until ctx ends, and returns the late Envoys.
+	AwaitEnvoys(ctx context.Context) (late []string)
 	// Bans returns the active bans.
 	Bans() []api.Ban
 	// ServedCertificates returns the certificates of the HTTPS listeners.

@@ -162,6 +162,7 @@ func (n *node) DocumentForReaders(version string, asJSON bool) ([]byte, api.Rout
 	return n.Document(version, asJSON)
 }
 func (n *node) ConfirmRoutes(context.Context, string, uint64) error   { return nil }
+func (n *node) AwaitEnvoys(context.Context) []string                  { return nil }
 func (n *node) Bans() []api.Ban                                       { return nil }
 func (n *node) ServedCertificates() []api.ServedCertificate           { return nil }
 func (n *node) AdminCalls() []admincalls.Call                         { return nil }

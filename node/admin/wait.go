@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 
@@ -10,9 +11,17 @@ import (
 	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
-// awaitRoutes waits until enough nodes serve a version and have saved it.
-func (s *Server) awaitRoutes(r *request, version uint64) api.Wait {
-	return confirm.Routes(r.Context(), admincalls.WaitOptions(r.Query), version, s.node.Status, s.routes.ConfirmRoutes)
+// awaitRoutes waits until enough nodes serve a version and have saved it. A wait for all nodes includes the
+// Envoys.
+func (s *Server) awaitRoutes(r *request, version uint64) (w api.Wait) {
+	o := admincalls.WaitOptions(r.Query)
+	late := confirm.Envoys(s.node.AwaitEnvoys).After(r.Context(), o, func(ctx context.Context) bool {
+		w = confirm.Routes(ctx, o, version, s.node.Status, s.routes.ConfirmRoutes)
+		return w.Done()
+	})
+	w.LateEnvoys = late
+	w.Wanted += len(late)
+	return w
 }
 
 func (s *Server) routesWaitCall() admincalls.Call {
@@ -22,7 +31,7 @@ func (s *Server) routesWaitCall() admincalls.Call {
 		ID:      "waitForRoutes",
 		Roles:   admincalls.Readers,
 		Needs:   datastate.Any,
-		About:   "Wait until nodes serve a version of the route table and have saved it. By default, the call waits for all nodes.",
+		About:   "Wait until nodes serve a version of the route table and have saved it. By default, the call waits for all nodes and Envoys.",
 		Params:  append(admincalls.WaitParams(), version),
 		Query:   admincalls.Strict,
 		Result:  api.Wait{},

@@ -33,6 +33,8 @@ type Report struct {
 	weight atomic.Int64
 	load   atomic.Pointer[roster.Load]
 
+	hasEnvoys atomic.Bool
+
 	mu   sync.Mutex    // held while the report is built, so that no older one replaces a newer
 	sent roster.Report // the last report
 }
@@ -82,6 +84,7 @@ func (r *Report) State() roster.Report {
 	node.Weight = int(r.weight.Load())
 	node.Phase = r.Phase()
 	node.Load = *r.load.Load()
+	node.HasEnvoys = r.hasEnvoys.Load()
 	return node
 }
 
@@ -100,6 +103,12 @@ func (r *Report) Phase() roster.Phase {
 
 // Load returns the load that was measured last.
 func (r *Report) Load() roster.Load { return *r.load.Load() }
+
+// SetHasEnvoys tells the mesh whether a meshgw-xds reports to this node.
+func (r *Report) SetHasEnvoys(has bool) {
+	r.hasEnvoys.Store(has)
+	r.Publish()
+}
 
 // PeerJoined notes that another node has joined. See Introduce.
 func (r *Report) PeerJoined() { loop.Wake(r.peerJoined) }

@@ -1,6 +1,7 @@
 package bans
 
 import (
+	"context"
 	"net/netip"
 
 	"github.com/meshgw/meshgw/api"
@@ -10,7 +11,7 @@ import (
 )
 
 // Calls returns the rows of this part in the table of admin calls.
-func (b *Bans) Calls(mesh confirm.Mesh) []admincalls.Call {
+func (b *Bans) Calls(mesh confirm.Mesh, envoys confirm.Envoys) []admincalls.Call {
 	return admincalls.Group("Bans", []admincalls.Call{
 		{
 			Pattern: "GET /v1/bans", ID: "listBans", Roles: admincalls.Readers,
@@ -36,7 +37,7 @@ func (b *Bans) Calls(mesh confirm.Mesh) []admincalls.Call {
 				if err != nil {
 					return nil, err
 				}
-				return b.awaitNodes(r, mesh, ban)
+				return b.awaitNodes(r, mesh, envoys, ban)
 			}),
 		},
 		{
@@ -56,25 +57,33 @@ func (b *Bans) Calls(mesh confirm.Mesh) []admincalls.Call {
 				if err != nil {
 					return nil, err
 				}
-				return b.awaitNodes(r, mesh, ban)
+				return b.awaitNodes(r, mesh, envoys, ban)
 			}),
 		},
 	})
 }
 
-// awaitNodes adds the confirmations of other nodes to a changed ban, if the query asks for them.
-func (b *Bans) awaitNodes(r *admincalls.Request, mesh confirm.Mesh, changed api.Ban) (api.Ban, error) {
+// awaitNodes adds the confirmations of other nodes and of the Envoys to a changed ban, if the query asks for them.
+func (b *Bans) awaitNodes(
+	r *admincalls.Request, mesh confirm.Mesh, envoys confirm.Envoys, changed api.Ban,
+) (api.Ban, error) {
 	o := admincalls.WaitOptions(r.Query)
 	if o.Wait == "" {
 		return changed, nil
 	}
 	network, err := netip.ParsePrefix(changed.CIDR)
-	if err == nil {
-		changed.Wait = new(mesh.Await(r.Context(), o, confirm.Request{
+	if err != nil {
+		return changed, err
+	}
+	late := envoys.After(r.Context(), o, func(ctx context.Context) bool {
+		changed.Wait = new(mesh.Await(ctx, o, confirm.Request{
 			Service: ConfirmService,
 			Body:    b.Entry(network),
 			Flush:   func() error { return nil }, // each change of a ban is written
 		}))
-	}
-	return changed, err
+		return changed.Wait.Done()
+	})
+	changed.Wait.Wanted += len(late)
+	changed.Wait.Late = append(changed.Wait.Late, late...)
+	return changed, nil
 }

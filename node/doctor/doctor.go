@@ -20,6 +20,8 @@ type Survey struct {
 
 	// Unsupported has the members that are too old for this mesh. They are neither in Answers nor in Silent.
 	Unsupported []UnsupportedNode
+
+	Envoys []api.Envoy // those of the whole mesh
 }
 
 // UnsupportedNode is a node whose release is too old for the mesh.

@@ -42,6 +42,7 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 		c.Findings,
 		harmful,
 		r.openGuards(false),
+		r.staleEnvoys(),
 		r.reported("proxy_untrusted"),
 		r.reported("region_without_nodes"),
 		r.partialMaintenance(),

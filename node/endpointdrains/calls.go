@@ -20,7 +20,8 @@ const confirmTimeout = 3 * time.Second
 const commitKey = "drains"
 
 func (d *Drains) calls() []admincalls.Call {
-	const waits = " The call waits a few seconds at most for the other nodes, and lists late nodes in `unconfirmed`."
+	const waits = " The call waits a few seconds at most for the other nodes and the Envoys, " +
+		"and lists the late ones in `unconfirmed`."
 	return admincalls.Group("Drained endpoints", []admincalls.Call{
 		{
 			Pattern: "GET /v1/endpoints/drains",
@@ -141,8 +142,8 @@ func (d *Drains) undrain(r *admincalls.Request, ask api.EndpointScope) (api.Endp
 	return result, nil
 }
 
-// commit saves the change that prepare returns, puts it into effect, and returns the nodes that have not confirmed it
-// in time. prepare returns nil if there is nothing to change.
+// commit saves the change that prepare returns, puts it into effect, and returns the nodes and Envoys that have not
+// confirmed it in time. prepare returns nil if there is nothing to change.
 func (d *Drains) commit(r *admincalls.Request, prepare func() ([]byte, error)) (late []string, err error) {
 	var change []byte
 	err = d.saved.Commit(commitKey, func() (_ []byte, err error) {
@@ -160,7 +161,8 @@ func (d *Drains) commit(r *admincalls.Request, prepare func() ([]byte, error)) (
 	}
 	d.cfg.Enforce()
 	request := confirm.Request{Service: StateName, Body: change, Flush: d.saved.File.Flush}
-	return d.cfg.Mesh.Await(r.Context(), api.WaitOptions{Wait: "all", Timeout: confirmTimeout}, request).Late, nil
+	late = d.cfg.Mesh.Await(r.Context(), api.WaitOptions{Wait: "all", Timeout: confirmTimeout}, request).Late
+	return append(late, d.cfg.Envoys.AwaitBriefly(r.Context())...), nil
 }
 
 func (d *Drains) log(r *admincalls.Request, drains []api.EndpointDrain, message string) {

@@ -36,9 +36,10 @@ const (
 
 // Config has what the drains need from their node. New calls none of its functions.
 type Config struct {
-	Now  func() time.Time
-	Log  zerolog.Logger
-	Mesh confirm.Mesh
+	Now    func() time.Time
+	Log    zerolog.Logger
+	Mesh   confirm.Mesh
+	Envoys confirm.Envoys
 
 	// Table returns the route table in service.
 	Table func() *routetable.Table

@@ -28,6 +28,7 @@ func (rep *Reporter) Doctor(ctx context.Context) api.Diagnosis {
 	round := survey(rep.Members, rep.Caller.CallSupported(ctx, FactsService, nil))
 	round.Node = rep.Self.Config.Node.Name
 	round.Now = now
+	round.Envoys = rep.Envoys.List(ctx).Envoys
 	return doctor.Diagnose(round)
 }
 

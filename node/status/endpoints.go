@@ -43,7 +43,14 @@ func (rep *Reporter) serveEndpointUse(r *admincalls.Request) (any, error) {
 // endpointUse returns how each node uses an endpoint.
 func (rep *Reporter) endpointUse(ctx context.Context, url string) api.EndpointUse {
 	nodes, unanswered := calls.Values[api.NodeUse](rep.Caller.CallAll(ctx, EndpointService, []byte(url)))
-	return api.EndpointUse{URL: url, Nodes: nodes, Unanswered: unanswered}
+	late, left := rep.Envoys.EndpointUse(ctx, url)
+	return api.EndpointUse{
+		URL:             url,
+		Nodes:           nodes,
+		Unanswered:      unanswered,
+		LateEnvoys:      late,
+		EnvoyWaitMillis: left.Milliseconds(),
+	}
 }
 
 // ServeEndpoint answers a call of EndpointService.

@@ -11,6 +11,7 @@ import (
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/endpointsets"
 	"github.com/meshgw/meshgw/node/enroll"
+	"github.com/meshgw/meshgw/node/envoys"
 	"github.com/meshgw/meshgw/node/health"
 	"github.com/meshgw/meshgw/node/keystore"
 	"github.com/meshgw/meshgw/node/limits"
@@ -42,6 +43,7 @@ type Reporter struct {
 	Drift         *drift.Watch
 	Limits        limits.Admin
 	Sets          *endpointsets.Sets
+	Envoys        *envoys.Envoys
 	Secrets       *secrets.Secrets
 	Tenants       *tenants.Store
 	MeshTLS       *keystore.MeshTLS

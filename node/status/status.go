@@ -63,6 +63,7 @@ func (rep *Reporter) statusWithoutUpstreams() api.Status {
 	s.Problems = append(s.Problems, rep.FeatureProblems()...)
 	for _, v := range rep.Members.All() {
 		s.Members = append(s.Members, members.Describe(v))
+		s.HasEnvoys = s.HasEnvoys || v.Report.HasEnvoys
 	}
 	return s
 }

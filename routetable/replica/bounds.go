@@ -9,6 +9,9 @@ import (
 
 // Limits of the history. Each one drops the oldest items first. So it does not matter
 // whether nodes drop before or after they merge, and replicas stay equal.
+// MaxObjects is the largest number of objects in a table.
+const MaxObjects = maxObjects
+
 const (
 	maxTombstones   = 10_000
 	maxHistory      = 50

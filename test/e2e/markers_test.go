@@ -145,6 +145,9 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"POST /v1/endpoints/drain":   {{body: `{"url": "http://192.0.2.99"}`}},
 		"POST /v1/endpoints/undrain": {{body: `{"url": "http://192.0.2.99"}`}},
 
+		"GET /v1/envoys":         plain,
+		"POST /v1/envoys/report": {{body: `{"streams": []}`}},
+
 		"GET /v1/routes/wait": {{target: "/v1/routes/wait?version=1&wait=all"}},
 
 		"GET /v1/tenant-usage":                plain,

@@ -142,10 +142,11 @@ func (a *adminAPI) off(r *http.Request, caller string, decode func(any) error) (
 	return result, nil
 }
 
-// confirmAll waits until all nodes apply a change, and lists the nodes that have not confirmed it in time.
+// confirmAll waits until all nodes apply a change, and lists the nodes and Envoys that are late.
 func (a *adminAPI) confirmAll(ctx context.Context, c change) (result api.MaintenanceChange) {
 	request, _ := json.Marshal(c) // a string and a number always encode
 	result.Confirmed, result.Unconfirmed = a.node.Confirm(ctx, api.WaitOptions{}, confirmService, request)
+	result.Unconfirmed = append(result.Unconfirmed, a.node.Envoys.AwaitBriefly(ctx)...)
 	return result
 }
 

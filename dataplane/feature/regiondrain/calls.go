@@ -165,10 +165,11 @@ func (a *adminAPI) log(scope api.RegionScope, r *admincalls.Request, message str
 		Msg(message)
 }
 
-// confirmAll waits until all nodes have saved a change, and lists the nodes that have not confirmed it in time.
+// confirmAll waits until all nodes have saved a change, and lists the nodes and Envoys that are late.
 func (a *adminAPI) confirmAll(ctx context.Context, c change) (result api.RegionDrainChange) {
 	request, _ := json.Marshal(c) // strings and a boolean always encode
 	result.Confirmed, result.Unconfirmed = a.node.Confirm(ctx, api.WaitOptions{}, confirmService, request)
+	result.Unconfirmed = append(result.Unconfirmed, a.node.Envoys.AwaitBriefly(ctx)...)
 	return result
 }
 

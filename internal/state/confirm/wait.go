@@ -2,7 +2,8 @@
 // only when the change is on its disk.
 //
 // Wait (wait.go) is the one mechanism, and decides whom to ask and when to give up. Mesh.Await (mesh.go) uses it for a
-// service that confirms a change, and Routes (routes.go) for a version of the route table.
+// service that confirms a change, and Routes (routes.go) for a version of the route table. Envoys (envoys.go) extends
+// a wait to the Envoys.
 package confirm
 
 import (

@@ -27,7 +27,7 @@ type call = admincalls.Call
 // groups has the tags of the description, which are also the sections on the page of the admin API.
 var groups = []string{
 	"Status", "Routes", "Canary rollouts", "Nodes", "Joining and revoking", "Stored tenants", "Bans", "Logins",
-	"Maintenance mode", "Drained regions", "Drained endpoints", "Response cache", "Endpoint sets and secrets",
+	"Maintenance mode", "Drained regions", "Drained endpoints", "Envoys", "Response cache", "Endpoint sets and secrets",
 	"Keys and certificates", "Admin tokens", "Backups", "Audit log", "Probes and descriptions",
 }
 

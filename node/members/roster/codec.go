@@ -45,6 +45,7 @@ func (n *Report) fields() protofields.Message {
 		32: &n.PublicAddresses,
 		33: &n.DNSZone,
 		34: &n.Listen.DNS,
+		35: &n.HasEnvoys,
 	}
 }
 

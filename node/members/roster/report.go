@@ -31,6 +31,7 @@ type Report struct {
 
 	PublicAddresses string // the IP addresses for DNS answers, separated by commas
 	DNSZone         string // the zone in the node's settings, or empty
+	HasEnvoys       bool   // a meshgw-xds reports to the node, so waits must ask it about Envoys
 }
 
 // Values of Report.Capability. A release that can do something on which other nodes rely takes the next number.

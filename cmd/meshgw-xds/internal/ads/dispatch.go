@@ -25,6 +25,17 @@ type dispatcher struct {
 }
 
 func (d *dispatcher) DeltaAggregatedResources(stream deltaStream) error {
+	err := d.serveDelta(stream)
+	if status.Code(err) == codes.ResourceExhausted {
+		d.envoys.log.Warn().
+			Err(err).
+			Stringer("address", clientAddress(stream.Context())).
+			Msg("a client is turned away, because its request is too large")
+	}
+	return err
+}
+
+func (d *dispatcher) serveDelta(stream deltaStream) error {
 	first, err := stream.Recv()
 	if err != nil {
 		return err

@@ -5,18 +5,17 @@
 // regard to what Envoy has acknowledged.
 //
 // session.go decides what to send, server.go runs the streams, and dispatch.go tells Envoys from gRPC clients.
+// streams.go keeps what each Envoy has acknowledged, and listener.go finds out who has ended a stream.
 package ads
 
 import (
 	"context"
-	"net"
 	"sync"
 
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 )
 
@@ -30,6 +29,8 @@ type Server struct {
 	mu      sync.Mutex
 	newest  *Snapshot
 	changed chan struct{} // closed when newest is replaced
+	mark    string        // the last mark after which the node's state was found to equal newest; may be empty
+	known   map[string]*stream
 }
 
 // New returns a server. Call Set before it serves a stream.
@@ -37,7 +38,7 @@ type Server struct {
 // While isCurrent returns false, the server refuses new streams. Such an Envoy may come from a replica with a newer route
 // table, and would lose its guards.
 func New(isCurrent func() bool, log zerolog.Logger, registry prometheus.Registerer) *Server {
-	s := &Server{isCurrent: isCurrent, log: log, changed: make(chan struct{})}
+	s := &Server{isCurrent: isCurrent, log: log, changed: make(chan struct{}), known: map[string]*stream{}}
 	s.streams = prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "meshgw_xds_envoys",
 		Help: "Number of Envoys that are connected.",
@@ -50,11 +51,15 @@ func New(isCurrent func() bool, log zerolog.Logger, registry prometheus.Register
 	return s
 }
 
-// Set replaces the snapshot.
-func (s *Server) Set(snapshot *Snapshot) {
+// Set replaces the snapshot. mark is what the node returned before the snapshot's state was read, or empty.
+func (s *Server) Set(snapshot *Snapshot, mark string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.mark = mark
 	if snapshot.equals(s.newest) {
+		for _, st := range s.known {
+			s.advance(st)
+		}
 		return
 	}
 	s.newest = snapshot
@@ -69,7 +74,7 @@ func (s *Server) get() (newest *Snapshot, changed <-chan struct{}) {
 }
 
 // serve runs the stream of one Envoy.
-func (s *Server) serve(stream deltaStream, first *discovery.DeltaDiscoveryRequest) error {
+func (s *Server) serve(stream deltaStream, first *discovery.DeltaDiscoveryRequest) (err error) {
 	if !s.isCurrent() {
 		return status.Error(codes.Unavailable, "the node of this meshgw-xds does not answer")
 	}
@@ -81,6 +86,8 @@ func (s *Server) serve(stream deltaStream, first *discovery.DeltaDiscoveryReques
 	go func() { stop(receive(ctx, stream, requests)) }() // gRPC ends its Recv when this function returns
 
 	log := s.log.With().Str("client", first.GetNode().GetId()).Logger()
+	known := s.open(ctx, first.GetNode().GetId())
+	defer func() { s.end(known, isClosedByClient(ctx, err)) }()
 	envoy := newSession(isSameMachine(ctx))
 	envoy.receive(first)
 	for {
@@ -90,6 +97,7 @@ func (s *Server) serve(stream deltaStream, first *discovery.DeltaDiscoveryReques
 			log.Warn().Err(err).Msg("an Envoy is turned away")
 			return status.Error(codes.FailedPrecondition, err.Error())
 		}
+		s.note(known, envoy, snapshot)
 		for _, response := range responses {
 			if err := stream.Send(response); err != nil {
 				return err
@@ -130,15 +138,4 @@ func receive(ctx context.Context, stream deltaStream, requests chan<- *discovery
 			return ctx.Err()
 		}
 	}
-}
-
-// isSameMachine reports whether the client of a stream runs on this machine.
-func isSameMachine(ctx context.Context) bool {
-	p, ok := peer.FromContext(ctx)
-	if !ok {
-		return false
-	}
-	client, isClientTCP := p.Addr.(*net.TCPAddr)
-	local, isLocalTCP := p.LocalAddr.(*net.TCPAddr)
-	return isClientTCP && isLocalTCP && (client.IP.IsLoopback() || client.IP.Equal(local.IP))
 }

@@ -160,6 +160,19 @@ func (s *session) isSettled() bool {
 	return s.clusters.isIdle() && s.routes.isIdle() && s.endpoints.unanswered == nil
 }
 
+// isAnswered reports whether Envoy has answered all responses, and needs no more for the snapshot that next was last
+// called with. An Envoy that reconnects subscribes to all types before it answers the first response.
+func (s *session) isAnswered() bool {
+	isWaiting := func(sub *subscription) bool { return sub.unanswered != nil }
+	hasBegun := s.clusters.responses > 0 || (s.endpoints.responses > 0 && !s.routes.isOpen)
+	return hasBegun && !slices.ContainsFunc(s.subscriptions(), isWaiting)
+}
+
+// lacksUpdate reports whether Envoy has rejected an update that no later update has made up for.
+func (s *session) lacksUpdate() bool {
+	return (s.isRejected && s.clusters.isOpen) || len(s.endpoints.rejected) > 0
+}
+
 func (s *session) updateRoutes() *discovery.DeltaDiscoveryResponse {
 	if !s.isSettled() {
 		return nil
@@ -220,6 +233,11 @@ func (s *subscription) receive(r *discovery.DeltaDiscoveryRequest) {
 		}
 		slices.Sort(s.rejected)
 		s.rejected = slices.Compact(s.rejected)
+	} else if s.typeURL == resource.EndpointType { // accepted routes may be only the safe ones
+		s.rejected = slices.DeleteFunc(s.rejected, func(name string) bool {
+			isNamed := func(sent *discovery.Resource) bool { return sent.Name == name }
+			return slices.ContainsFunc(s.unanswered.Resources, isNamed)
+		})
 	}
 	s.unanswered = nil
 }

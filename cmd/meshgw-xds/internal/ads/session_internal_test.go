@@ -155,7 +155,7 @@ func TestAReplicaWithoutRoutesTurnsAwayAnEnvoyThatNeedsThem(t *testing.T) {
 
 func TestAReplicaThatHasLostItsNodeTakesNoNewEnvoys(t *testing.T) {
 	server := New(func() bool { return false }, zerolog.Nop(), prometheus.NewRegistry())
-	server.Set(snapshotWith("a", "1"))
+	server.Set(snapshotWith("a", "1"), "")
 	if err := server.serve(nil, nil); status.Code(err) != codes.Unavailable {
 		t.Errorf("got %v", err)
 	}

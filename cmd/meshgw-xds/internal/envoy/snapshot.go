@@ -57,6 +57,9 @@ func (b *Builder) Snapshot(v *View) *ads.Snapshot {
 	return s
 }
 
+// HasCluster reports whether a route of the last snapshot leads directly to an upstream.
+func (b *Builder) HasCluster(upstream string) bool { return b.upstreams[upstream] != nil }
+
 func (b *Builder) translate(rules *Rules) {
 	tr := translate(rules.Table, rules.OnlyHTTPS)
 	routing := &ads.Routing{Clusters: ads.Resources{}, Routes: ads.Resources{}, SafeRoutes: ads.Resources{}}
