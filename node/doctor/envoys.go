@@ -14,7 +14,7 @@ func (r Survey) staleEnvoys() (all []api.Finding) {
 				Code:  "envoy_stale",
 				What:  fmt.Sprintf("%s %s, so it may lack new guards, bans and drains", e.Text(), e.Stale),
 				Nodes: []string{e.Node},
-				Next:  "meshgw status",
+				Next:  showStatus,
 			})
 		}
 	}
