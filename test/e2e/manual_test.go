@@ -42,6 +42,7 @@ func TestTheRecipesWorkAsWritten(t *testing.T) {
 func TestTheExamplesThatStartTheirOwnNodeWorkAsWritten(t *testing.T) {
 	for _, example := range []struct{ page, heading string }{
 		{"static-files.md", "Example"},
+		{"models.md", "Example: from two providers to a priced plan"},
 		{"static-files.md", "Single-page app with an API"},
 		{"status-page.md", "Reach the status page from outside"},
 	} {
@@ -65,7 +66,7 @@ func TestTheExamplesOfTheGuidesWorkAsWritten(t *testing.T) {
 		"aggregation.md", "backup.md", "cache.md", "changes.md", "error-pages.md", "kong.md", "limits.md", "nginx.md",
 		"rewrites.md", "route-files.md", "routing.md", "traefik.md", "canary-rollouts.md",
 		"upstreams.md", "caddy.md", "haproxy.md", "from-envoy.md", "counting-by-status.md",
-		"token-limits.md", "models.md", "sell-an-api.md", "monthly-quotas.md", "plan-changes.md", "cells.md", "maintenance.md",
+		"token-limits.md", "sell-an-api.md", "monthly-quotas.md", "plan-changes.md", "cells.md", "maintenance.md",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
