@@ -8,8 +8,8 @@ import (
 	"github.com/meshgw/meshgw/routetable/check"
 )
 
-// providerKeyHeaders are the headers in which the providers of language models expect their keys.
-var providerKeyHeaders = []string{"authorization", "x-api-key", "api-key", "x-goog-api-key"}
+// ProviderKeyHeaders are the headers in which the providers of language models expect their keys.
+var ProviderKeyHeaders = []string{"authorization", "x-api-key", "api-key", "x-goog-api-key"}
 
 // byModel checks by_model, apart from whether its upstreams and tenants exist.
 func (v *validator) byModel(r *Route) {
@@ -95,7 +95,7 @@ func (r *Route) keysAgainstModels() (keys []string) {
 func (v *validator) sharedProviderKeys(r *Route) {
 	inspect := func(at string, headers map[string]string) {
 		for _, name := range slices.Sorted(maps.Keys(headers)) {
-			if slices.Contains(providerKeyHeaders, withDashes(strings.ToLower(name))) {
+			if slices.Contains(ProviderKeyHeaders, withDashes(strings.ToLower(name))) {
 				v.errorf(at+name, "every upstream of by_model would get this key: give each upstream its credentials")
 			}
 		}

@@ -17,11 +17,24 @@ func withholdsClientKey(x *exchange.Exchange, e *endpoint.Endpoint) bool {
 	return (hasCredentials || x.Route.RoutesByModel()) && x.Forwarded == nil
 }
 
-// removeClientCredentials removes Authorization and the route's API key headers from the lines at head[from:].
+// providerKeyHeaders returns the headers that a client may not send to the route's upstreams although the route may not
+// read them. Some clients repeat their key in the header of each provider.
+func providerKeyHeaders(x *exchange.Exchange) []string {
+	if !x.Route.RoutesByModel() {
+		return nil
+	}
+	return routetable.ProviderKeyHeaders
+}
+
+// removeClientCredentials removes Authorization, the route's API key headers and the providerKeyHeaders from the lines
+// at head[from:].
 func removeClientCredentials(head []byte, from int, x *exchange.Exchange) []byte {
 	return removeLines(head, from, func(name []byte) bool {
 		carriesKey := func(a routetable.Auth) bool { return a.APIKey != nil && message.EqualFold(name, a.APIKey.Header) }
-		return message.EqualFold(name, "authorization") || slices.ContainsFunc(x.Route.CompiledRoute.Auth, carriesKey)
+		isNamed := func(header string) bool { return message.EqualFold(name, header) }
+		return isNamed("authorization") ||
+			slices.ContainsFunc(x.Route.CompiledRoute.Auth, carriesKey) ||
+			slices.ContainsFunc(providerKeyHeaders(x), isNamed)
 	})
 }
 

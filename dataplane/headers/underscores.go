@@ -56,7 +56,9 @@ func imitatesCredential(x *exchange.Exchange, name []byte, e *endpoint.Endpoint)
 	carriesKey := func(a routetable.Auth) bool {
 		return a.APIKey != nil && message.SharesVariable(name, a.APIKey.Header)
 	}
+	isNamed := func(header string) bool { return message.SharesVariable(name, header) }
 	own := x.Target.Upstream.Spec.Credentials
 	return slices.ContainsFunc(x.Route.CompiledRoute.Auth, carriesKey) ||
+		slices.ContainsFunc(providerKeyHeaders(x), isNamed) ||
 		(own != nil && message.SharesVariable(name, string(message.AppendLower(nil, []byte(own.Header)))))
 }

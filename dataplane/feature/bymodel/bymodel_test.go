@@ -72,8 +72,10 @@ func (g *gateway) provider(name string) http.HandlerFunc {
 		g.mu.Lock()
 		g.reached = append(g.reached, name)
 		g.mu.Unlock()
-		if key := r.Header.Get("Authorization") + r.Header.Get("X-Api-Key"); key != "" {
-			g.t.Errorf("%s has got the client's key %q", name, key)
+		for _, header := range []string{"Authorization", "X-Api-Key", "Api-Key", "X-Goog-Api-Key"} {
+			if key := r.Header.Get(header); key != "" {
+				g.t.Errorf("%s has got the client's key %q in %s", name, key, header)
+			}
 		}
 		behavior := r.Header.Get(name)
 		if behavior == "early" {
@@ -120,7 +122,7 @@ func TestARequestReachesOnlyTheUpstreamsOfAModelThatItsTenantMayUse(t *testing.T
 	g := start(t, "1m")
 	g.ask("ann", chat, call("large-1", 0), 200, "first")
 	g.ask("ann", chat+"?model=small%2D1", call("small-1", 200_000), 200, "second")
-	g.ask("bob", chat, call("small-1", 0), 200, "second", "X-Api-Key: bob")
+	g.ask("bob", chat, call("small-1", 0), 200, "second", "X-Api-Key: bob", "Api-Key: bob", "X-Goog-Api-Key: bob")
 	g.ask("bob", chat, call("own", 0), 200, "first")
 	g.ask("bob", "/v1beta/models/small-1:generateContent", `{}`, 200, "second")
 	g.ask("ann", chat, `{"model":"small-1","tools":[{"model":"large-1"}]}`, 200, "second")
