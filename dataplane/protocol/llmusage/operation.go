@@ -41,8 +41,17 @@ var (
 	embeddingPath    = regexp.MustCompile(pathEnding(`embed(dings?)?`, `[^/]+:(embedContent|batchEmbedContents)`))
 	conversationPath = regexp.MustCompile(pathEnding(`conversations(/conv_[\w-]+)?`))
 
-	// modelInPath finds the model of Gemini, the deployment of Azure, or the model of Bedrock.
-	modelInPath = regexp.MustCompile(`/models/([^/]+):\w+$|/(?:deployments|model)/([^/]+)/`)
+	// modelInPath has the name of a model in one of its groups. It ignores the case, as some servers do.
+	modelInPath = regexp.MustCompile(`(?i)` + strings.Join([]string{
+		// Gemini, also with a tuned model or an endpoint of Vertex AI.
+		`/models/([^/]+):\w+/?$`, `/([^/]+):\w*generateContent/?$`,
+		// Azure and Bedrock.
+		`/(?:deployments|model)/([^/]+)/`,
+		// Docker Model Runner, whose engines are not models.
+		`/engines/(?:[^/]+/)?v1/`,
+		// LiteLLM, whose names can have slashes.
+		`/engines/([^/]+(?:/[^/]+){0,7}?)/(?:chat/completions|completions|embeddings)/?$`,
+	}, "|"))
 )
 
 // DependsOnBody reports whether the operation is free only if its request has no work for a model.

@@ -2,6 +2,7 @@ package llmusage
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"math"
 	"slices"
@@ -95,7 +96,10 @@ func (r *Request) Model(path string) string {
 	}
 	model := r.model
 	for _, found := range modelInPath.FindAllStringSubmatch(path, -1) {
-		inPath := found[1] + found[2]
+		inPath := cmp.Or(found[1:]...)
+		if inPath == "" {
+			continue
+		}
 		if len(inPath) > longestToken || (model != "" && strings.TrimPrefix(model, "models/") != inPath) {
 			return ""
 		}

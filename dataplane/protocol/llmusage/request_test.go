@@ -43,6 +43,14 @@ func TestARequestHasAModelOnlyIfItNamesExactlyOne(t *testing.T) {
 		{path: "/v1beta/models/a:generateContent", body: `{"model":"b"}`},
 		{path: "/openai/deployments/a/audio/transcriptions", body: "--boundary", want: "a"},
 		{path: "/model/a-v1:0/converse", want: "a-v1:0"},
+		{path: "/v1beta/models/a:generateContent/", body: `{"model":"b"}`},
+		{path: "/v1beta/tunedModels/a:streamGenerateContent", body: `{"model":"b"}`},
+		{path: "/v1beta/models/x/a:generateContent", body: `{"model":"b"}`},
+		{path: "/openai/Deployments/a/chat/completions", body: `{"model":"b"}`},
+		{path: "/engines/a/chat/completions", body: `{"model":"b"}`},
+		{path: "/engines/x/a/chat/completions", body: `{"model":"x/a"}`, want: "x/a"},
+		{path: "/engines/v1/chat/completions", body: `{"model":"b"}`, want: "b"},
+		{path: "/engines/llama.cpp/v1/chat/completions", body: `{"model":"b"}`, want: "b"},
 	} {
 		for _, size := range []int{1, 1000} {
 			if got := scanRequest(c.body, size).Model(c.path); got != c.want {
