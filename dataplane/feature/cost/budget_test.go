@@ -242,6 +242,25 @@ func TestTheChargeFollowsTheModelOfTheResponse(t *testing.T) {
 	}
 }
 
+func TestAProvidersOwnNameForARoutedModelDoesNotRaiseItsPrice(t *testing.T) {
+	const small, large = 1500, 18_000
+	for _, c := range []struct {
+		request, reported string
+		want              int
+	}{
+		{`{"model":"small-1"}`, "tiny.gguf", small},
+		{`{"model":"small-1"}`, "large-1", large},
+		{`{"model":"small-1","fallbacks":["large-1"]}`, "huge.gguf", large},
+	} {
+		const counts = `"usage":{"prompt_tokens":1000,"completion_tokens":1000}`
+		g := start(t, budget, "limits: [budget]", respondWith(fmt.Sprintf(`{"model":%q,%s}`, c.reported, counts)))
+		const byModel = `by_model: [{model: "*", upstreams: model}]`
+		g.Apply(strings.Replace(routes(budget, "limits: [budget]"), "upstream: model", byModel, 1))
+		g.send(g.post("/v1/chat/completions", c.request))
+		g.expectUsed("budget", c.want)
+	}
+}
+
 func (g *gateway) chargesByEntry() map[string]int {
 	families, err := g.Registry.Gather()
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/dataplane/feature/bymodel"
 	"github.com/meshgw/meshgw/dataplane/feature/cost"
 	"github.com/meshgw/meshgw/quota"
 	"github.com/meshgw/meshgw/quota/billing"
@@ -85,7 +86,7 @@ func startWith(tb testing.TB, plane dataplane.Config, limits, routeKeys string, 
 	g := &gateway{tb: tb, limiter: &limiter{engine: quota.New(0, quota.Config{Self: 1, Incarnation: 1})}, log: new(nodetest.Buffer)}
 	plane.Limiter = g.limiter
 	cfg := proxytest.Config{Routes: routes(limits, routeKeys), Service: service, Plane: plane, Log: zerolog.New(g.log)}
-	g.Gateway = proxytest.Start(tb, cfg, cost.New)
+	g.Gateway = proxytest.Start(tb, cfg, bymodel.New, cost.New)
 	return g
 }
 

@@ -161,19 +161,30 @@ func (m *meter) chargeAt(x *exchange.Exchange, r *reservation, count *tokenCount
 		amount += part
 		rest = rest.Without(step.Usage)
 	}
-	own := charge(l, count.model, rest)
+	model := m.pricedModel(x, l, count.model)
+	own := charge(l, model, rest)
 	output = count.Output
-	if lacking := m.assumedCharge(r, count) - amount - own; lacking > 0 {
+	if lacking := m.assumedCharge(r, count, model) - amount - own; lacking > 0 {
 		own += lacking
 		most := min(count.assumedOutput, m.call.reservedOutput(l))
-		output = min(most, output+outputFor(l, count.model, lacking))
+		output = min(most, output+outputFor(l, model, lacking))
 	}
-	m.limits.metrics.countCharge(x, l, count.model, own)
+	m.limits.metrics.countCharge(x, l, model, own)
 	return amount + own, output
 }
 
+// pricedModel returns the model whose weights apply at a limit. With by_model, the route says which model an upstream
+// serves, so a reported name without weights is only that provider's name for it, such as the name of a file.
+func (m *meter) pricedModel(x *exchange.Exchange, l *live.Limit, reported string) string {
+	isModelKnown := x.Route.RoutesByModel() && len(m.call.request.FurtherModels()) == 0
+	if isModelKnown && l.Cost.Weights != nil && l.Cost.Weights.For(reported).Model == "" {
+		return m.call.model
+	}
+	return reported
+}
+
 // assumedCharge returns the least that a call costs at the limit of r, because of its assumedOutput.
-func (m *meter) assumedCharge(r *reservation, count *tokenCount) int64 {
+func (m *meter) assumedCharge(r *reservation, count *tokenCount, model string) int64 {
 	reserved := r.ask.Amount + r.ask.Deposit
 	switch count.assumedOutput {
 	case 0:
@@ -183,7 +194,7 @@ func (m *meter) assumedCharge(r *reservation, count *tokenCount) int64 {
 	}
 	assumed := count.Usage
 	assumed.Output = count.assumedOutput
-	return min(reserved, m.call.chargeOfDearest(r.limit, count.model, assumed))
+	return min(reserved, m.call.chargeOfDearest(r.limit, model, assumed))
 }
 
 // outputFor returns how many tokens of output an amount pays for at a limit. It is zero if output is free there.
