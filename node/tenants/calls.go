@@ -186,9 +186,17 @@ func (s *Store) Calls() []admincalls.Call {
 			Params: []admincalls.Param{after},
 			Denial: "an export has the hashes of keys, so it needs the role write or tenants",
 			Result: api.TenantBatch{},
-			Audit:  admincalls.NamesAll(s.objectsOf),
+			Statuses: admincalls.Statuses{
+				409: "A key has scopes, and the client has Go's default `User-Agent`, like the command of 0.10.0, " +
+					"which would drop them.",
+			},
+			Audit: admincalls.NamesAll(s.objectsOf),
 			Handle: func(r *admincalls.Request) (any, error) {
-				return s.ExportTenants(r.Query.Text("after"))
+				page, err := s.ExportTenants(r.Query.Text("after"))
+				if err != nil {
+					return nil, err
+				}
+				return page, checkKeepsScopes(r.UserAgent(), page)
 			},
 		},
 		{

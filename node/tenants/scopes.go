@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/routetable"
@@ -54,6 +55,23 @@ func (d *draft) checkNewScopes(checkUpgraded func(feature string) error) error {
 		}
 	}
 	return checkUpgraded("a key with scopes")
+}
+
+// checkKeepsScopes refuses a page of the export to a client that may drop its scopes, because an import of that file
+// would give the keys all rights. The command and the package api of 0.10.0 do so, and have Go's default user agent.
+func checkKeepsScopes(userAgent string, page api.TenantBatch) error {
+	if !strings.HasPrefix(userAgent, "Go-http-client/") {
+		return nil
+	}
+	for _, t := range page.Tenants {
+		if slices.ContainsFunc(t.Keys, func(k api.TenantKeyRecord) bool { return k.Scopes != nil }) {
+			return api.NewProblem(http.StatusConflict,
+				"tenant %s has a key with scopes, which an older client would export with all rights: "+
+					"use meshgw 0.11.0 or later, or set a User-Agent if your own program keeps the field scopes",
+				t.Name)
+		}
+	}
+	return nil
 }
 
 func otherScopes(stored *record) error {
