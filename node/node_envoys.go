@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/envoys"
@@ -24,6 +25,28 @@ func newEnvoys(n *Node) *envoys.Envoys {
 		Table:    n.routes.Table,
 		Enforce:  n.publishTables,
 	})
+}
+
+// handOverEnvoys keeps this node's Envoys known after it has left. It prefers the nodes that are already asked for Envoys.
+func (n *Node) handOverEnvoys(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
+	defer cancel()
+	self := n.self.Config.Node.Name
+	var asked, others []string
+	for _, info := range n.members.All() {
+		switch m := info.Member; {
+		case m.Name == self || m.Status != api.MemberAlive:
+		case info.Report.HasEnvoys:
+			asked = append(asked, m.Name)
+		default:
+			others = append(others, m.Name)
+		}
+	}
+	if err := n.envoys.HandOver(ctx, self, slices.Concat(asked, others)); err != nil {
+		n.self.Log.Warn().
+			Err(err).
+			Msg("no other node has taken over this node's Envoys: commands do not wait for them until they reconnect")
+	}
 }
 
 // AwaitEnvoys implements admin.Node.

@@ -51,6 +51,7 @@ func (n *Node) serve(ctx context.Context) error {
 		case <-ctx.Done():
 			n.availability.DrainForStop(inner)
 			n.limiter.Retire()
+			n.handOverEnvoys(inner)
 			// Leaving takes seconds, in which clients must still be accepted. So it comes before the data plane stops.
 			n.mesh.Leave()
 			isOrderly.Store(inner.Err() == nil)
@@ -123,6 +124,7 @@ func (n *Node) handOver(ctx context.Context) {
 }
 
 func (n *Node) drainAfterLeaving(ctx context.Context) {
+	n.handOverEnvoys(ctx)
 	n.self.Log.Info().Msg("left the mesh because of serf leave")
 	n.availability.DrainForStop(ctx)
 }

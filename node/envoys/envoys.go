@@ -7,7 +7,8 @@
 // needs no versions.
 //
 // registry.go keeps one node's reports in memory. survey.go combines what several nodes know, because an Envoy can
-// change to another replica. Nodes exchange only durations, so their clocks need not agree.
+// change to another replica. handover.go keeps the Envoys of a node known when it stops. Nodes exchange only durations,
+// so their clocks need not agree.
 package envoys
 
 import (
@@ -72,7 +73,7 @@ func New(cfg Config) *Envoys {
 func (e *Envoys) Part() part.Part {
 	return part.Part{
 		Name:     "envoys",
-		Services: map[string]part.Service{service: e.serve},
+		Services: map[string]part.Service{service: e.serve, handOverService: e.takeOver},
 		Calls:    e.calls(),
 		Run:      e.announce,
 	}

@@ -2,7 +2,7 @@ package envoys
 
 import (
 	"crypto/rand"
-	"hash/maphash"
+	"hash/fnv"
 	"maps"
 	"net/http"
 	"net/netip"
@@ -24,6 +24,7 @@ const never = 100 * 365 * 24 * time.Hour
 // Bounds of one node's registry, which the role read can fill.
 const (
 	maxStreams   = 2000
+	maxInherited = 5 * maxStreams // from nodes that have stopped
 	maxEndpoints = 100_000
 	maxText      = 128 // bytes of an ID
 )
@@ -34,12 +35,12 @@ type registry struct {
 	started time.Time
 
 	streams map[string]stream
-	seed    maphash.Seed
 	offers  map[uint64]offer // by the hash of the endpoint's URL
 }
 
 type stream struct {
 	api.EnvoyStream
+	origin           string // the node that got the reports, if it has handed the stream over
 	opened, reported time.Time
 	acknowledged     time.Time // the moment of its mark; zero if it has no valid mark
 }
@@ -55,7 +56,6 @@ func newRegistry(now time.Time) *registry {
 		process: rand.Text() + "-",
 		started: now,
 		streams: map[string]stream{},
-		seed:    maphash.MakeSeed(),
 		offers:  map[uint64]offer{},
 	}
 }
@@ -75,8 +75,11 @@ func (r *registry) momentOf(mark string, now time.Time) time.Time {
 	return moment
 }
 
-func (r *registry) keyOf(url string) uint64 {
-	return maphash.String(r.seed, strings.TrimRight(url, "/"))
+// keyOf is the same at all nodes, so that offers can be handed over. A collision only prolongs a drain.
+func keyOf(url string) uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(strings.TrimRight(url, "/"))) // a hash never fails
+	return h.Sum64()
 }
 
 // add records a report. If it returns an error, which is an *api.Problem, it has recorded nothing.
@@ -103,7 +106,7 @@ func (r *registry) add(now time.Time, report api.EnvoyReport) error {
 		}
 	}
 	for _, url := range report.Endpoints {
-		r.offers[r.keyOf(url)] = offer{listed: now, used: now}
+		r.offers[keyOf(url)] = offer{listed: now, used: now}
 	}
 	r.dropReplaced(now)
 	return nil
@@ -113,7 +116,7 @@ func (r *registry) check(report api.EnvoyReport) error {
 	invalid := func(format string, args ...any) error {
 		return api.NewProblem(http.StatusUnprocessableEntity, format, args...)
 	}
-	streams := len(r.streams)
+	streams := r.ownStreams()
 	for i, s := range report.Streams {
 		address, err := netip.ParseAddr(s.Address)
 		switch {
@@ -135,7 +138,7 @@ func (r *registry) check(report api.EnvoyReport) error {
 	}
 	endpoints := len(r.offers)
 	for _, url := range report.Endpoints {
-		if _, isKnown := r.offers[r.keyOf(url)]; !isKnown {
+		if _, isKnown := r.offers[keyOf(url)]; !isKnown {
 			endpoints++
 		}
 	}
@@ -174,6 +177,7 @@ type streamAges struct {
 	Stream   string `json:"stream"`
 	ID       string `json:"id"`
 	Address  string `json:"address"`
+	Origin   string `json:"origin,omitempty"`
 	Rejected bool   `json:"rejected,omitempty"`
 	Ended    bool   `json:"ended,omitempty"`
 	Closed   bool   `json:"closed,omitempty"`
@@ -185,7 +189,7 @@ type streamAges struct {
 
 func (r *registry) knowledge(now time.Time, url string) knowledge {
 	age := func(t time.Time) time.Duration { return min(now.Sub(t), never) }
-	o := r.offers[r.keyOf(url)]
+	o := r.offers[keyOf(url)]
 	k := knowledge{Listed: age(o.listed), Used: age(o.used)}
 	for _, s := range r.streams {
 		if age(s.reported) >= knownFor {
@@ -195,6 +199,7 @@ func (r *registry) knowledge(now time.Time, url string) knowledge {
 			Stream:       s.Stream,
 			ID:           s.ID,
 			Address:      s.Address,
+			Origin:       s.origin,
 			Rejected:     s.Rejected,
 			Ended:        s.Ended || s.Closed,
 			Closed:       s.Closed,

@@ -49,7 +49,8 @@ type sighting struct {
 func (s *survey) add(node string, asked time.Time, k knowledge) {
 	for _, ages := range k.Streams {
 		hasEndpoint := k.Listed < never && ages.Acknowledged >= k.Listed
-		s.envoys = append(s.envoys, sighting{streamAges: ages, node: node, asked: asked, hasEndpoint: hasEndpoint})
+		origin := cmp.Or(ages.Origin, node)
+		s.envoys = append(s.envoys, sighting{streamAges: ages, node: origin, asked: asked, hasEndpoint: hasEndpoint})
 	}
 	// A direct route cannot have a timeout of its own.
 	s.left = max(s.left, routetable.DefaultResponseTimeout-k.Used)
@@ -74,6 +75,11 @@ func (e sighting) isReplacedBy(other sighting) bool {
 
 // withoutReplaced returns the last stream of each Envoy, ordered by ID and address.
 func withoutReplaced(all []sighting) (kept []sighting) {
+	// A stream that was handed over is reported again when its node has restarted.
+	slices.SortFunc(all, func(a, b sighting) int {
+		return cmp.Or(cmp.Compare(a.Stream, b.Stream), b.ago(b.Reported).Compare(a.ago(a.Reported)))
+	})
+	all = slices.CompactFunc(all, func(a, b sighting) bool { return a.Stream == b.Stream })
 	slices.SortFunc(all, func(a, b sighting) int {
 		return cmp.Or(
 			cmp.Compare(a.ID, b.ID),

@@ -185,3 +185,24 @@ func TestAMeshWithoutEnvoysMakesNoCall(t *testing.T) {
 		t.Errorf("got %q", late)
 	}
 }
+
+func TestAnEnvoyOfAStoppedNodeIsLateUntilItReconnects(t *testing.T) {
+	m := newMesh(t)
+	s, report := m.connect(0, "1")
+	m.acknowledge(0, s)
+	report(endpoint)
+	if err := m.nodes[1].inherit(m.now, m.nodes[0].handOver(m.now, "n0")); err != nil {
+		t.Fatal(err)
+	}
+	m.nodes[0] = newRegistry(m.now)
+	m.now = m.now.Add(10 * time.Second)
+	change := m.now
+	m.expectLate(change, "no longer reported by the meshgw-xds of n0")
+	s, report = m.connect(0, "2")
+	m.acknowledge(0, s)
+	report()
+	m.expectLate(change, "")
+	if late, left := m.survey().endpointUse(); len(late) > 0 || left <= 0 {
+		t.Errorf("got %q and %v, want only a wait for the requests that Envoy has sent", late, left)
+	}
+}

@@ -75,3 +75,31 @@ func TestChangesWaitForTheEnvoysOfOtherNodes(t *testing.T) {
 		}
 	})
 }
+
+func TestEnvoysStayKnownWhileTheirNodeRestarts(t *testing.T) {
+	withIncident(t, incidentSettings{}, func(o *incident) {
+		eu := o.machines[regionEU]
+		follow := func() (stop func()) {
+			var replica sync.WaitGroup
+			ctx, cancel := context.WithCancel(o.t.Context())
+			replica.Go(func() { followForEnvoy(ctx, eu.process.client, new(atomic.Bool)) })
+			time.Sleep(2 * time.Second)
+			return func() { cancel(); replica.Wait() }
+		}
+		expect := func(when string, late int) {
+			all := api.WaitOptions{Wait: "all", Timeout: 5 * time.Second}
+			w, err := o.machines[regionUS].process.client.WaitForRoutes(o.t.Context(), 1, all)
+			if err != nil || len(w.LateEnvoys) != late || w.Done() != (late == 0) {
+				o.log.fail("%s, the wait gives %+v and %v, want %d late Envoys", when, w, err, late)
+			}
+		}
+		follow()()
+		eu.stop()
+		expect("after the node has stopped", 1)
+		o.world.restart(eu)
+		time.Sleep(5 * time.Second)
+		expect("while only the node is back", 1)
+		defer follow()()
+		expect("once the Envoy is reported again", 0)
+	})
+}
