@@ -22,7 +22,14 @@ var (
 	permittingFlag  = regexp.MustCompile(
 		subjectWords + `((can|may|allow)(read|write|delete)|write?able|(write|full)access)$`,
 	)
+	targetsHeader = regexp.MustCompile(
+		subjectWords + `(allowed|permitted)(endpoints?|paths?|routes?|methods?|actions?|operations?|apis?|models?)$`,
+	)
 	readOnlyValue = regexp.MustCompile(`^(read|view)only$`)
+
+	// Under other headers, these values may be a name or a country.
+	kindHeader     = regexp.MustCompile(`^(api|access)?(key|token)?(type|kind|mode)$`)
+	restrictedKind = regexp.MustCompile(`^((read|view|write)only|read|ro|restricted|scoped|limited|publishable)(key)?$`)
 )
 
 // These texts mean that a key has no restriction. Words such as "none" are not among them, since they may mean no rights.
@@ -75,10 +82,12 @@ func (r *csvReader) restrictionTest(header string) func(cell string) bool {
 		return func(cell string) bool { return cell != "" && !isFlag(cell, false) }
 	case permittingFlag.MatchString(header):
 		return func(cell string) bool { return !isFlag(cell, true) }
-	case rightsHeader.MatchString(header):
+	case rightsHeader.MatchString(header), targetsHeader.MatchString(header):
 		return func(cell string) bool {
 			return cell != "" && !slices.Contains(allRights, strings.ToLower(cell)) && !isFlag(cell, true)
 		}
+	case kindHeader.MatchString(header):
+		return func(cell string) bool { return restrictedKind.MatchString(fold(cell)) }
 	}
 	return func(cell string) bool { return readOnlyValue.MatchString(fold(cell)) }
 }
