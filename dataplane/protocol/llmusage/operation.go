@@ -45,8 +45,10 @@ var (
 	modelInPath = regexp.MustCompile(`(?i)` + strings.Join([]string{
 		// Gemini, also with a tuned model or an endpoint of Vertex AI.
 		`/models/([^/]+):\w+/?$`, `/([^/]+):\w*generateContent/?$`,
-		// Azure and Bedrock.
-		`/(?:deployments|model)/([^/]+)/`,
+		// Azure.
+		`/deployments/([^/]+)/`,
+		// Bedrock, only with its operations, because /model is also a likely prefix of a route.
+		`/model/(.+?)/(?:invoke|converse|count-tokens)`,
 		// Docker Model Runner, whose engines are not models.
 		`/engines/(?:[^/]+/)?v1/`,
 		// LiteLLM, whose names can have slashes.
