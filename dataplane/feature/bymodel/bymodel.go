@@ -55,6 +55,7 @@ func (r *router) route(x *exchange.Exchange) *problem.Error {
 		}
 	}
 	x.Target = x.Route.Targets[entry.First]
+	removeQueryKeys(x)
 	return nil
 }
 

@@ -77,6 +77,9 @@ func (g *gateway) provider(name string) http.HandlerFunc {
 				g.t.Errorf("%s has got the client's key %q in %s", name, key, header)
 			}
 		}
+		if strings.Contains(r.URL.RawQuery, "bob") || r.URL.Query().Get("alt") != r.Header.Get("Alt") {
+			g.t.Errorf("%s has got the query %q", name, r.URL.RawQuery)
+		}
 		behavior := r.Header.Get(name)
 		if behavior == "early" {
 			w.WriteHeader(http.StatusTooManyRequests)
@@ -123,6 +126,7 @@ func TestARequestReachesOnlyTheUpstreamsOfAModelThatItsTenantMayUse(t *testing.T
 	g.ask("ann", chat, call("large-1", 0), 200, "first")
 	g.ask("ann", chat+"?model=small%2D1", call("small-1", 200_000), 200, "second")
 	g.ask("bob", chat, call("small-1", 0), 200, "second", "X-Api-Key: bob", "Api-Key: bob", "X-Goog-Api-Key: bob")
+	g.ask("bob", chat+"?key=bob&alt=sse&api-key=bob&api_key=bob", call("small-1", 0), 200, "second", "Alt: sse")
 	g.ask("bob", chat, call("own", 0), 200, "first")
 	g.ask("bob", "/v1beta/models/small-1:generateContent", `{}`, 200, "second")
 	g.ask("ann", chat, `{"model":"small-1","tools":[{"model":"large-1"}]}`, 200, "second")

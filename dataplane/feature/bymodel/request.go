@@ -63,6 +63,20 @@ func hasType(x *exchange.Exchange, prefix string) bool {
 
 func hasAmpersand(piece []byte) bool { return bytes.IndexByte(piece, '&') >= 0 }
 
+// removeQueryKeys removes the parameters in which providers accept a key. A client may repeat its key there, although
+// the route reads only a header.
+func removeQueryKeys(x *exchange.Exchange) {
+	isKey := func(name []byte) bool {
+		return message.EqualFold(name, "key") ||
+			message.EqualFold(name, "api-key") ||
+			message.EqualFold(name, "api_key")
+	}
+	if others, keys := message.SplitQuery(x.Query, isKey); keys != nil {
+		x.Query = others
+		x.HasQuery = len(others) > 0
+	}
+}
+
 // modelOf returns the model on which the body, the path and the query agree. The query alone does not count, because
 // most servers ignore it and would run their default model.
 func modelOf(request *llmusage.Request, path string, query []byte) (string, *problem.Error) {
