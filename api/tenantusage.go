@@ -40,7 +40,7 @@ type TenantQuota struct {
 
 	// With `month`, when the tenant had the row's plans within the period, whether or not it sent requests. Reconstructed
 	// spans are left out. The spans of a running period follow the pending changes to its end.
-	Spans *[]TenantSpan `json:"spans,omitempty"`
+	Spans RowSpans `json:"spans,omitzero"`
 
 	// With `month`, what distinguishes a stored tenant from others that have had its name.
 	TenantID string `json:"tenant_id,omitempty"`

@@ -99,19 +99,16 @@ func writeUsageCSV(w io.Writer, list api.TenantUsagePage) error {
 			since,
 			strconv.FormatBool(row.Reconstructed),
 			strconv.FormatInt(row.Estimated, 10),
-			formatSpans(row.Spans),
+			formatSpans(row.Spans.List()),
 		})
 	}
 	return csv.NewWriter(w).WriteAll(records)
 }
 
-// formatSpans returns each span as FROM/UNTIL, separated by spaces. spans may be nil.
-func formatSpans(spans *[]api.TenantSpan) string {
-	if spans == nil {
-		return ""
-	}
+// formatSpans returns each span as FROM/UNTIL, separated by spaces.
+func formatSpans(spans []api.TenantSpan) string {
 	var all []string
-	for _, span := range *spans {
+	for _, span := range spans {
 		all = append(all, span.From.Format(time.RFC3339Nano)+"/"+span.Until.Format(time.RFC3339Nano))
 	}
 	return strings.Join(all, " ")

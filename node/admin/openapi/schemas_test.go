@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/test/docpage"
@@ -115,6 +116,8 @@ func (s *schemas) of(t reflect.Type) object {
 		return s.of(t.Elem())
 	case t == reflect.TypeFor[routetable.Spec]():
 		return ref(routeFile)
+	case t == reflect.TypeFor[api.RowSpans]():
+		return s.of(reflect.TypeFor[[]api.TenantSpan]())
 	case t == reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}
 	case t == reflect.TypeFor[json.RawMessage](), t.Kind() == reflect.Interface:

@@ -17,7 +17,5 @@ func (s *Statements) addSpans(tenant string, row *api.TenantQuota) {
 	spans := slices.DeleteFunc(s.cfg.Stored.Spans(tenant, row.From, row.Resets), func(span api.TenantSpan) bool {
 		return span.Reconstructed || span.TenantID != row.TenantID || !slices.Contains(plans, span.Plan)
 	})
-	if len(spans) > 0 {
-		row.Spans = &spans
-	}
+	row.Spans, _ = api.NewRowSpans(spans) // their times lie within the row's period, so JSON can express them
 }
