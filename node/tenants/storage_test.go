@@ -123,6 +123,19 @@ func TestStoredQuotasAndAChangedBillingDayAreRead(t *testing.T) {
 	}
 }
 
+// The sample has the files of the first release with dated terms and scopes. They must never be changed.
+func TestAStoredHistoryAndScopesAreRead(t *testing.T) {
+	t.Parallel()
+	path := t.TempDir()
+	if err := os.CopyFS(path, os.DirFS("testdata/history")); err != nil {
+		t.Fatal(err)
+	}
+	r := openReplica(t, path)
+	r.now = start.Add(20 * day)
+	r.wantSpans("acme", "free 0-1?", "gold 1-2", "pro 2-4", "gold 4-10", "free+5 10-20")
+	r.wantScopes("orders:read")
+}
+
 func TestARemovalOutlastsItsTombstonesAndARestart(t *testing.T) {
 	t.Parallel()
 	a, stale, key := pair(t)

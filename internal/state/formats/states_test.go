@@ -138,7 +138,7 @@ func (s *schema) nodes(t *testing.T) {
 		load_cpu: 3 load_inflight: 8 load_requests_per_second: 17 load_descriptors: 11
 		routes_version: 7 routes_digest: "Digest" routes_applied_at: 9 routes_held: 4 routes_held_reason: "HeldReason"
 		routes_refused: "Refused" routes_brings: 6 routes_file: "File" routes_set_aside: "SetAside"
-		public_addresses: "PublicAddresses" dns_zone: "DNSZone" listen_dns: "DNS"`)
+		public_addresses: "PublicAddresses" dns_zone: "DNSZone" listen_dns: "DNS" has_envoys: true`)
 	readsBack(t, node, func(data []byte) (roster.Report, error) {
 		other := roster.New("other", 1)
 		err := other.Merge(crdt.Entry{Key: node.ID, Version: 1, Value: data}.Append(nil))

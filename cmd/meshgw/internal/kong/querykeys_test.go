@@ -1,6 +1,7 @@
 package kong_test
 
 import (
+	"reflect"
 	"testing"
 
 	"github.com/meshgw/meshgw/cmd/meshgw/internal/kong"
@@ -24,7 +25,7 @@ func TestQueryKeysFollowThePlugin(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := spec.Routes[0].Auth; len(got) != 1 || *got[0].APIKey != c.want {
+		if got := spec.Routes[0].Auth; len(got) != 1 || !reflect.DeepEqual(*got[0].APIKey, c.want) {
 			t.Errorf("%s: got the route %+v, want the method %+v", c.config, spec.Routes[0], c.want)
 		}
 	}
