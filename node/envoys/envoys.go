@@ -59,9 +59,10 @@ type Envoys struct {
 	cfg      Config
 	reported chan struct{} // wakes announce
 
-	mu       sync.Mutex
-	registry *registry
-	enforced string // the digest of the last table for which Enforce has returned
+	mu         sync.Mutex
+	registry   *registry
+	enforced   string // the digest of the last table for which Enforce has returned
+	isStopping bool   // HandOver has begun, so Envoys that this node took over now would leave with it
 }
 
 // New returns a part that knows no Envoy yet.

@@ -28,6 +28,9 @@ type handOver struct {
 // that has left, but its Envoys keep serving their old routes until they reach another replica. self is this node's name.
 // A node without Envoys sends nothing.
 func (e *Envoys) HandOver(ctx context.Context, self string, others []string) error {
+	e.mu.Lock()
+	e.isStopping = true
+	e.mu.Unlock()
 	var failures error
 	for _, node := range others {
 		e.mu.Lock()
@@ -55,6 +58,9 @@ func (e *Envoys) takeOver(request []byte) ([]byte, error) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if e.isStopping {
+		return nil, errors.New("the node is stopping too")
+	}
 	if err := e.registry.inherit(time.Now(), h); err != nil {
 		return nil, err
 	}
@@ -106,6 +112,7 @@ func (r *registry) inherit(now time.Time, h handOver) error {
 			opened:       sent.Add(-s.Opened),
 			reported:     reported,
 			acknowledged: sent.Add(-s.Acknowledged),
+			caughtUp:     now.Add(-s.CaughtUp),
 		}
 	}
 	return nil

@@ -43,6 +43,7 @@ type stream struct {
 	origin           string // the node that got the reports, if it has handed the stream over
 	opened, reported time.Time
 	acknowledged     time.Time // the moment of its mark; zero if it has no valid mark
+	caughtUp         time.Time // the last report before which Envoy may have used a state from another stream or node
 }
 
 // offer is an endpoint that Envoys have been told to call.
@@ -90,14 +91,20 @@ func (r *registry) add(now time.Time, report api.EnvoyReport) error {
 	}
 	oldest := now // the oldest state that one of these Envoys may have used since its previous report
 	for _, s := range report.Streams {
-		if before := r.streams[s.Stream].acknowledged; before.Before(oldest) {
-			oldest = before
+		before := r.streams[s.Stream]
+		if before.acknowledged.Before(oldest) {
+			oldest = before.acknowledged
+		}
+		caughtUp := before.caughtUp
+		if before.acknowledged.IsZero() {
+			caughtUp = now
 		}
 		r.streams[s.Stream] = stream{
 			EnvoyStream:  s,
 			opened:       now.Add(-time.Duration(s.OpenMillis) * time.Millisecond),
 			reported:     now,
 			acknowledged: r.momentOf(s.Mark, now),
+			caughtUp:     caughtUp,
 		}
 	}
 	for key, o := range r.offers {
@@ -185,6 +192,7 @@ type streamAges struct {
 	Opened       time.Duration `json:"opened"`
 	Reported     time.Duration `json:"reported"`
 	Acknowledged time.Duration `json:"acknowledged"`
+	CaughtUp     time.Duration `json:"caught_up"`
 }
 
 func (r *registry) knowledge(now time.Time, url string) knowledge {
@@ -206,6 +214,7 @@ func (r *registry) knowledge(now time.Time, url string) knowledge {
 			Opened:       age(s.opened),
 			Reported:     age(s.reported),
 			Acknowledged: age(s.acknowledged),
+			CaughtUp:     age(s.caughtUp),
 		})
 	}
 	return k

@@ -44,6 +44,7 @@ type sighting struct {
 	node        string
 	asked       time.Time // a moment before the node measured the ages, so no event seems later than it was
 	hasEndpoint bool      // it has not acknowledged a state without the endpoint that was asked for
+	hadEndpoint bool      // the same is true of a stream that it has replaced
 }
 
 func (s *survey) add(node string, asked time.Time, k knowledge) {
@@ -87,13 +88,16 @@ func withoutReplaced(all []sighting) (kept []sighting) {
 			b.ago(b.Opened).Compare(a.ago(a.Opened)),
 		)
 	})
-	var newest sighting // of the streams with this ID and address
+	newest := 0 // the index in kept of the newest stream with this ID and address
 	for i, e := range all {
-		if i == 0 || e.ID != newest.ID || e.Address != newest.Address {
-			newest = e
-		}
-		if !e.isReplacedBy(newest) {
+		switch {
+		case i == 0 || e.ID != kept[newest].ID || e.Address != kept[newest].Address:
+			newest = len(kept)
 			kept = append(kept, e)
+		case !e.isReplacedBy(kept[newest]):
+			kept = append(kept, e)
+		case e.hasEndpoint:
+			kept[newest].hadEndpoint = true
 		}
 	}
 	return kept
@@ -142,7 +146,13 @@ func (s survey) endpointUse() (late []string, left time.Duration) {
 	if len(s.envoys) == 0 { // the requests of an Envoy end when it stops
 		return late, 0
 	}
-	return late, s.left
+	left = s.left
+	for _, e := range s.envoys {
+		if e.hadEndpoint { // it went on calling the endpoint while no replica reported it
+			left = max(left, routetable.DefaultResponseTimeout-e.CaughtUp)
+		}
+	}
+	return late, left
 }
 
 // name returns an entry that api.NamesEnvoy accepts for each late Envoy, and for each node that has not answered.

@@ -1,6 +1,8 @@
 package envoys
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -150,6 +152,45 @@ func TestRequestsToAnEndpointGetAMinuteFromTheLastAcknowledgement(t *testing.T) 
 	m.acknowledge(0, s)
 	report()
 	expect(0, 0)
+}
+
+func TestTheMinuteOfAnEnvoyThatLostItsReplicaBeginsWhenItHasCaughtUp(t *testing.T) {
+	m := newMesh(t)
+	s, report := m.connect(0, "1")
+	m.acknowledge(0, s)
+	report(endpoint)
+	m.now = m.now.Add(2 * time.Minute)
+	s, report = m.connect(1, "2")
+	for range 10 {
+		report()
+	}
+	for _, want := range []time.Duration{time.Minute, 30 * time.Second, 0} {
+		m.acknowledge(1, s)
+		report()
+		if late, left := m.survey().endpointUse(); len(late) > 0 || left.Round(time.Second) != want {
+			t.Fatalf("got %q and %v, want only a wait of %v", late, left, want)
+		}
+		m.now = m.now.Add(30*time.Second - time.Second/2)
+	}
+}
+
+func TestNodesThatStopTogetherHandTheirEnvoysToOneThatStays(t *testing.T) {
+	nodes := map[string]*Envoys{}
+	call := func(_ context.Context, node, service string, request []byte) ([]byte, error) {
+		return nodes[node].Part().Services[service](request)
+	}
+	for _, name := range []string{"a", "b", "c"} {
+		nodes[name] = New(Config{Call: call, Nodes: func() []Node { return []Node{{Name: "c"}} }})
+	}
+	report := api.EnvoyReport{Streams: []api.EnvoyStream{{Stream: "1", ID: "edge", Address: "192.0.2.1"}}}
+	err := errors.Join(
+		nodes["b"].registry.add(time.Now(), report),
+		nodes["a"].HandOver(t.Context(), "a", []string{"b", "c"}),
+		nodes["b"].HandOver(t.Context(), "b", []string{"a", "c"}),
+	)
+	if got := nodes["c"].List(t.Context()).Envoys; err != nil || len(got) != 1 {
+		t.Errorf("got %+v and %v, want the Envoy of b", got, err)
+	}
 }
 
 func TestReportsAreBounded(t *testing.T) {
