@@ -331,6 +331,8 @@ func TestAnOldExportTakesNothingBack(t *testing.T) {
 	r.change("downgraded", api.TenantRequest{Plan: "free", Quotas: ownCalls(0)})
 	r.remove("removed")
 	wantEffectKinds(t, r.load(export...), api.ImportPlanKept, api.ImportQuotasKept, api.ImportRemovalKept)
+	undated := api.TenantRecord{Name: "removed", Plan: "pro", Keys: []api.TenantKeyRecord{{SHA256: hashOf(keys["removed"])}}}
+	wantEffectKinds(t, r.load(api.TenantBatch{Tenants: []api.TenantRecord{undated}}), api.ImportRemovalKept)
 	r.wantKey(keys["removed"], "unknown")
 
 	restoring := asApplication

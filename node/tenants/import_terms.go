@@ -22,9 +22,9 @@ func (s settings) exportTerms(t *api.TenantRecord, now time.Time) {
 	t.QuotasChanged = timeOfMilliseconds(min(s.quotasState.Decided, latest))
 }
 
-// skipRemoved reports whether a record describes a tenant that has been removed since.
+// skipRemoved reports whether a record may describe a tenant that has been removed since. An undated record always may.
 func (im *importer) skipRemoved(t api.TenantRecord) bool {
-	if im.mayRestore || t.Created.IsZero() || im.find(t.Name) != nil {
+	if im.mayRestore || im.find(t.Name) != nil {
 		return false
 	}
 	var removed int64
