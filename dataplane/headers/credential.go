@@ -43,3 +43,10 @@ func setCredential(head []byte, from int, c *endpoint.Credential) []byte {
 	head = removeLines(head, from, func(name []byte) bool { return message.ReadsAs(name, c.Name) })
 	return message.AppendField(head, message.UnsafeBytes(c.Name), message.UnsafeBytes(c.Value))
 }
+
+// declineCompression replaces Accept-Encoding in the lines at head[from:], so that the credential can be found in the
+// body of an error.
+func declineCompression(head []byte, from int) []byte {
+	head = removeLines(head, from, func(name []byte) bool { return message.EqualFold(name, "accept-encoding") })
+	return append(head, "accept-encoding: identity\r\n"...)
+}

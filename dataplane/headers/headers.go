@@ -134,6 +134,9 @@ func (h *Writer) BuildRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 	b = h.appendEditedFields(b, x, edit)
 	if e.Credential != nil {
 		b = setCredential(b, firstField, e.Credential)
+		if x.Route.RoutesByModel() {
+			b = declineCompression(b, firstField)
+		}
 	}
 	b = appendFraming(b, x, e)
 	b = append(b, "\r\n"...)

@@ -206,6 +206,24 @@ func TestClientsDoNotGetHeadersThatRepeatTheCredential(t *testing.T) {
 	}
 }
 
+func TestClientsDoNotGetTheCredentialInAnError(t *testing.T) {
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(http.StatusForbidden)
+		if r.URL.Path == "/chunked" {
+			http.NewResponseController(w).Flush()
+		}
+		fmt.Fprintf(w, "%s is suspended", r.Header.Get("Authorization"))
+	}))
+	t.Cleanup(service.Close)
+	gateway := startGateway(t, new(secret).put(t, "sk-123456789", false, service.URL), withCredentials(service.URL))
+	for _, path := range []string{"/", "/chunked"} {
+		got := gateway.Get(path, "X-Api-Key: plain")
+		if got.Status != http.StatusForbidden || got.Body != "Bearer ************ is suspended" {
+			t.Errorf("%s: got %d %q", path, got.Status, got.Body)
+		}
+	}
+}
+
 func TestEachEndpointCanGetItsOwnHost(t *testing.T) {
 	first, second := startService(t), startService(t)
 	gateway := startGateway(t, new(secret), fmt.Sprintf("endpoints: [%q, %q], host_header: endpoint, balance: {policy: round_robin}", first.URL, second.URL))

@@ -165,6 +165,7 @@ func (fw *Forwarder) acceptResponse(x *exchange.Exchange) bool {
 	if !fw.screenAccelRedirect(x) {
 		return false
 	}
+	maskCredential(x)
 	fw.takeRemoteCookie(x)
 	return !fw.replaceWithErrorPage(x)
 }

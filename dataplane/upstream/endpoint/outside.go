@@ -28,6 +28,15 @@ func (c *Credential) IsRevealedBy(f message.Field) bool {
 		(len(c.secret) >= shortestDistinctSecret || message.EqualFold(f.Name, c.Name))
 }
 
+// DistinctSecret returns the credential without its prefix, or nil if it is so short that a body may contain it by
+// chance. The caller must not change it.
+func (c *Credential) DistinctSecret() []byte {
+	if len(c.secret) < shortestDistinctSecret {
+		return nil
+	}
+	return c.secret
+}
+
 // outsideSettings are an upstream's host_header and credentials, with the version of the secret.
 type outsideSettings struct {
 	sendsEndpointHost bool
