@@ -21,7 +21,7 @@ import (
 func inspectSources(t *testing.T, visit func(at token.Position, n ast.Node)) {
 	t.Helper()
 	files := token.NewFileSet()
-	for _, path := range repo.Glob(t, "node/doctor/*.go", "node/*/findings.go", "api/doctor.go") {
+	for _, path := range repo.Glob(t, "node/doctor/*.go", "node/*/findings.go", "node/*/*/findings.go", "api/doctor.go") {
 		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}

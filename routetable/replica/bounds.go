@@ -9,9 +9,6 @@ import (
 
 // Limits of the history. Each one drops the oldest items first. So it does not matter
 // whether nodes drop before or after they merge, and replicas stay equal.
-// MaxObjects is the largest number of objects in a table.
-const MaxObjects = maxObjects
-
 const (
 	maxTombstones   = 10_000
 	maxHistory      = 50
@@ -23,14 +20,14 @@ const (
 // table may be twice as large. With its history it still fits in one gossip message, in
 // which a new node gets it.
 const (
-	maxObjects    = 100_000  // including tombstones
+	MaxObjects    = 100_000  // including tombstones
 	maxTableBytes = 20 << 20 // sum of the JSON of all objects
 )
 
 // checkSize returns an error if the state exceeds the limits multiplied by times.
 func (s *state) checkSize(times int) error {
 	size := s.size()
-	if len(s.entries) > times*maxObjects || size > times*maxTableBytes {
+	if len(s.entries) > times*MaxObjects || size > times*maxTableBytes {
 		return wireErrorf("too_big", "a table of %d objects, %d bytes", len(s.entries), size)
 	}
 	return nil

@@ -135,7 +135,7 @@ func (r reader) changeset(data []byte) (*changeset, error) {
 		dependsOn: map[string]uint64{},
 		raw:       bytes.Clone(data),
 		sum:       sum,
-		writes:    make([]write, 0, min(countFields(data, 7), maxObjects)),
+		writes:    make([]write, 0, min(countFields(data, 7), MaxObjects)),
 	}
 	for f, err := range protofields.All(data) {
 		if err != nil {
@@ -174,7 +174,7 @@ func (r reader) changeset(data []byte) (*changeset, error) {
 
 // check rejects changesets that no correct node creates.
 func (c *changeset) check() error {
-	if c.stamp.IsZero() || len(c.writes) == 0 || len(c.writes) > maxObjects {
+	if c.stamp.IsZero() || len(c.writes) == 0 || len(c.writes) > MaxObjects {
 		return wireErrorf("invalid", "changeset %s of %d writes", c.stamp, len(c.writes))
 	}
 	for _, version := range c.dependsOn {

@@ -123,8 +123,8 @@ func (r reader) state(data []byte) (*wireState, error) {
 }
 
 func (p *wireState) add(e *entry) error {
-	if len(p.entries) == 2*maxObjects {
-		return wireErrorf("invalid", "more than %d objects", 2*maxObjects)
+	if len(p.entries) == 2*MaxObjects {
+		return wireErrorf("invalid", "more than %d objects", 2*MaxObjects)
 	}
 	p.entries = append(p.entries, e)
 	return nil
