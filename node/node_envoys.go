@@ -10,6 +10,10 @@ import (
 
 // newEnvoys has to be called after the mesh is created.
 func newEnvoys(n *Node) *envoys.Envoys {
+	saved, err := n.self.Dir.Read(envoys.File)
+	if err != nil {
+		n.self.Log.Warn().Err(err).Msg("commands do not wait for this node's Envoys until they are reported again")
+	}
 	return envoys.New(envoys.Config{
 		Nodes: func() (all []envoys.Node) {
 			for _, info := range n.members.All() {
@@ -24,6 +28,8 @@ func newEnvoys(n *Node) *envoys.Envoys {
 		Call:     n.calls.CallWithDetour,
 		Table:    n.routes.Table,
 		Enforce:  n.publishTables,
+		Saved:    saved,
+		Save:     func(data []byte) { n.self.Dir.Note(envoys.File, data) },
 	})
 }
 

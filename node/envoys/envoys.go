@@ -7,8 +7,8 @@
 // needs no versions.
 //
 // registry.go keeps one node's reports in memory. survey.go combines what several nodes know, because an Envoy can
-// change to another replica. handover.go keeps the Envoys of a node known when it stops. Nodes exchange only durations,
-// so their clocks need not agree.
+// change to another replica. handover.go keeps the Envoys of a node known when it stops, and saved.go when it
+// restarts. Nodes exchange only durations, so their clocks need not agree.
 package envoys
 
 import (
@@ -46,6 +46,10 @@ type Config struct {
 	Table func() *routetable.Table
 	// Enforce returns when the endpoints in the node's status are those of that table.
 	Enforce func()
+
+	// Saved is the content of File at the start, and Save replaces that file.
+	Saved []byte
+	Save  func(data []byte)
 }
 
 // Node is a member to which a meshgw-xds reports.
@@ -65,9 +69,15 @@ type Envoys struct {
 	isStopping bool   // HandOver has begun, so Envoys that this node took over now would leave with it
 }
 
-// New returns a part that knows no Envoy yet.
+// New returns a part that knows the Envoys of the node's last process.
 func New(cfg Config) *Envoys {
-	return &Envoys{cfg: cfg, reported: make(chan struct{}, 1), registry: newRegistry(time.Now())}
+	now := time.Now()
+	e := &Envoys{cfg: cfg, reported: make(chan struct{}, 1), registry: newRegistry(now)}
+	if e.registry.restore(now, cfg.Saved) {
+		loop.Wake(e.reported)
+	}
+	e.cfg.Saved = nil
+	return e
 }
 
 // Part returns what the Envoys add to a node.
@@ -182,7 +192,7 @@ func (e *Envoys) report(_ *admincalls.Request, r api.EnvoyReport) (api.EnvoyMark
 	return api.EnvoyMark{Mark: mark}, err
 }
 
-// announce tells the mesh when reports begin, and when the last report has expired.
+// announce tells the mesh when reports begin, and when the last report has expired. It also saves the reports.
 func (e *Envoys) announce(ctx context.Context) {
 	var expired <-chan time.Time // nil while there are no reports
 	for {
@@ -192,6 +202,12 @@ func (e *Envoys) announce(ctx context.Context) {
 				e.cfg.Announce(true)
 			}
 			expired = time.After(knownFor)
+			e.mu.Lock()
+			data := e.registry.save(time.Now())
+			e.mu.Unlock()
+			if data != nil {
+				e.cfg.Save(data)
+			}
 		case <-expired:
 			expired = nil
 			e.mu.Lock()

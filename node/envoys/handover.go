@@ -93,6 +93,7 @@ func (r *registry) inherit(now time.Time, h handOver) error {
 			used:   now.Add(-min(ages[1], now.Sub(own.used))),
 		}
 	}
+	r.savedAt = time.Time{}
 	sent := now.Add(-calls.Timeout)
 	for _, s := range h.Streams {
 		reported := sent.Add(-s.Reported)

@@ -36,6 +36,7 @@ type registry struct {
 
 	streams map[string]stream
 	offers  map[uint64]offer // by the hash of the endpoint's URL
+	savedAt time.Time        // zero if a stream has opened or ended since
 }
 
 type stream struct {
@@ -91,7 +92,10 @@ func (r *registry) add(now time.Time, report api.EnvoyReport) error {
 	}
 	oldest := now // the oldest state that one of these Envoys may have used since its previous report
 	for _, s := range report.Streams {
-		before := r.streams[s.Stream]
+		before, isKnown := r.streams[s.Stream]
+		if !isKnown || s.Ended != before.Ended {
+			r.savedAt = time.Time{}
+		}
 		if before.acknowledged.Before(oldest) {
 			oldest = before.acknowledged
 		}

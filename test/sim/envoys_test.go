@@ -103,3 +103,24 @@ func TestEnvoysStayKnownWhileTheirNodeRestarts(t *testing.T) {
 		expect("once the Envoy is reported again", 0)
 	})
 }
+
+func TestEnvoysStayKnownAfterTheirNodeCrashes(t *testing.T) {
+	withIncident(t, incidentSettings{}, func(o *incident) {
+		eu := o.machines[regionEU]
+		var replica sync.WaitGroup
+		ctx, stop := context.WithCancel(o.t.Context())
+		replica.Go(func() { followForEnvoy(ctx, eu.process.client, new(atomic.Bool)) })
+		time.Sleep(2 * time.Second)
+		stop()
+		replica.Wait()
+		eu.crash()
+		o.world.restart(eu)
+		time.Sleep(5 * time.Second)
+
+		all := api.WaitOptions{Wait: "all", Timeout: 5 * time.Second}
+		w, err := o.machines[regionUS].process.client.WaitForRoutes(o.t.Context(), 1, all)
+		if err != nil || len(w.LateEnvoys) != 1 || w.Done() {
+			o.log.fail("the wait gives %+v and %v, want one late Envoy", w, err)
+		}
+	})
+}

@@ -53,6 +53,7 @@
 //   - sealed.json: how much each gossip key has encrypted
 //   - http3-reset.json: the key with which the node ends the HTTP/3 connections of an earlier process
 //   - findings.json: the problems that the doctor found in the last day
+//   - envoys.json: the Envoys that commands wait for
 //   - jwks-*.json: public keys last fetched from issuers
 //   - admin.token: the token for local commands; valid until the process ends
 //   - crash.txt, crash.txt.previous: the output of a crash
