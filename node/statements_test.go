@@ -71,6 +71,8 @@ func newSeller(t *testing.T) *seller {
 		}
 		poll.Until(t, "the first month is closed", func() bool { return n.limitState.Books().Months()[0] > first })
 		askNode(t, admin+"/v1/tenants/acme/remove", `{}`)
+		running := statementsOf(t, n, "")
+		s.bills[running.Month].Rows[0].Spans = running.Rows[0].Spans // the removal has ended the tenant's span
 		askNode(t, admin+"/v1/routes", fmt.Sprintf(routes, "requests"))
 		if s.backup, err = downloadBackup(t, n); err != nil {
 			t.Fatal(err)
