@@ -66,7 +66,7 @@ esac
 			t.Fatalf("%s: %v: %s", line, err, out)
 		}
 	}
-	for i, want := range codeBlocks(t, "text", ports) {
+	for i, want := range codeBlocks(t, "text", ports)[:2] { // the later block is the message about a late Envoy
 		poll.NoError(t, "the commands print what the guide shows", func() error {
 			got, err := shell(commands[1+i]).CombinedOutput()
 			if err != nil || strings.Join(strings.Fields(string(got)), " ") != strings.Join(strings.Fields(want), " ") {
