@@ -1,7 +1,6 @@
 package cost
 
 import (
-	"bytes"
 	"net/http"
 	"slices"
 	"strings"
@@ -34,7 +33,7 @@ type call struct {
 
 // read scans the request for the given limits. It rejects x if a limit cannot do without a body that it cannot read.
 func (c *call) read(proxy feature.Proxy, x *exchange.Exchange, applicable []*live.Limit) {
-	path := upstreamPath(proxy, x)
+	path := feature.UpstreamPath(proxy, x)
 	c.operation = llmusage.OperationAt(path)
 	hasParameters := c.operation != llmusage.Free
 	isStrict := hasParameters && slices.ContainsFunc(applicable, rejectsUnreadable)
@@ -100,19 +99,6 @@ func needsParameters(l *live.Limit) bool {
 
 func usesParameters(l *live.Limit) bool {
 	return l.Cost.Weights != nil || l.Cost.ReserveMaxTokens || l.Cost.IncludeUsage
-}
-
-// upstreamPath returns a text that ends with the path that the upstream gets. The client's path would not do, because
-// a client could name a free operation on a route that rewrites every path to a paid operation.
-func upstreamPath(proxy feature.Proxy, x *exchange.Exchange) string {
-	switch {
-	case !x.Route.RewritesPath():
-		return string(x.Path)
-	case x.Route.HasURLTemplate():
-		path, _, _ := bytes.Cut(proxy.AppendRewritten(nil, x), []byte("?"))
-		return string(path)
-	}
-	return string(x.Route.RewritePath(nil, x.Path, x.MatchedPrefix))
 }
 
 func (c *call) isFree() bool { return c.operation == llmusage.Free || c.operation.DependsOnBody() }
