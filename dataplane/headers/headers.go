@@ -134,7 +134,7 @@ func (h *Writer) BuildRequest(x *exchange.Exchange, e *endpoint.Endpoint) {
 	b = h.appendEditedFields(b, x, edit)
 	if e.Credential != nil {
 		b = setCredential(b, firstField, e.Credential)
-		if x.Route.RoutesByModel() {
+		if route := x.ClientRoute(); route != nil && route.RoutesByModel() {
 			b = declineCompression(b, firstField)
 		}
 	}

@@ -192,10 +192,8 @@ func (rs *Responder) errorBody(
 
 // servesModels reports whether the client has called a route for language models, at this gateway or at another.
 func servesModels(x *exchange.Exchange) bool {
-	if x.Forwarded != nil {
-		return x.ForwarderRule != nil && x.ForwarderRule.ServesModels()
-	}
-	return x.Route != nil && x.Route.ServesModels()
+	route := x.ClientRoute()
+	return route != nil && route.ServesModels()
 }
 
 // SendLocal sends a response of the gateway itself that is not an error.
