@@ -10,7 +10,7 @@ import (
 // Findings reports where the route table does not fit the tenants, the keys that were added with different scopes,
 // and the scheduled changes that a member ignores.
 func (s *Store) Findings() []api.Finding {
-	const replaceKey = "meshgw tenant key revoke TENANT KEY_NAME # after the customer has got a new key"
+	const replaceKey = "meshgw tenant list # give the customer a new key, then: meshgw tenant key revoke TENANT KEY_NAME"
 	const upgrade = "meshgw members # upgrade or remove the nodes of the earlier release"
 	return slices.Concat(
 		s.Problems().Findings(),
