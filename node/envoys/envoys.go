@@ -163,7 +163,7 @@ func (e *Envoys) calls() []admincalls.Call {
 			Roles:   admincalls.Readers,
 			Needs:   datastate.Any,
 			About: "Report what Envoys have acknowledged. meshgw-xds makes this call, so that changes can wait for " +
-				"its Envoys. The node keeps a report in memory for five minutes.",
+				"its Envoys. The node keeps a report for five minutes.",
 			Query:    admincalls.Strict,
 			Body:     api.EnvoyReport{},
 			Result:   api.EnvoyMark{},
