@@ -59,7 +59,7 @@ limits:
   - {name: regional, rate: 100000000000/s, scope: region}
   - {name: monthly, rate: 1000000000000/month, scope: node}
   - {name: small-month, rate: 5/month, key: ["header:x-account"], scope: node}
-  - {name: long-answers, rate: 10000000000/month, cost: llm_tokens, reserve_output_tokens: 100000000}
+  - {name: long-answers, rate: 10000000000/month, key: [route], cost: llm_tokens, reserve_output_tokens: 100000000}
   - {name: credits, rate: 1000000000/d, cost: "header:x-cost"}
 `
 

@@ -360,7 +360,8 @@ func TestNoRoleSeesASecretThatItMayNotRead(t *testing.T) {
 					call.target = path + call.target
 				}
 				status, text := a.callAs(role, strings.Replace(method, "/", "GET", 1), call.target, call.body)
-				if method == http.MethodPost && (role == "read" || (role == "source" && !forSources.MatchString(path))) && status != http.StatusForbidden {
+				isChange := method == http.MethodPost && path != "/v1/envoys/report" // meshgw-xds reports with the role read
+				if isChange && (role == "read" || (role == "source" && !forSources.MatchString(path))) && status != http.StatusForbidden {
 					t.Errorf("POST %s as %s: got %d, want 403", call.target, role, status)
 				}
 				forbidden := anyMarker
