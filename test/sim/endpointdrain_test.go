@@ -80,7 +80,7 @@ func TestOnlyUndrainOrItsRemovalEndsTheDrainOfAnEndpoint(t *testing.T) {
 		if _, err := operator.UndrainEndpoint(o.t.Context(), o.drainedEndpoint()); err != nil {
 			o.log.fail("the drain does not end: %v", err)
 		}
-		time.Sleep(warmUp)
+		time.Sleep(healingTime) // its slow start has then ended
 		o.expectInUse("after undrain")
 
 		if _, err := o.drainEndpointAt(regionUS); err != nil {
