@@ -10,6 +10,7 @@ import (
 var KeySubjects = []KeySubject{
 	{"Name and matching", []RouteKey{
 		{"name", "routing.md", NoStep, 0, OverTCP | EnvoyDirect | GRPCApplies},
+		{"team", "routing.md", NoStep, 0, 0},
 		{"hosts", "routing.md", StepMatch, 4, OverTCP | EnvoyDirect | GRPCApplies},
 		{"match", "routing.md", StepMatch, 5, EnvoyDirect | GRPCApplies},
 		{"listeners", "routing.md#listeners", StepMatch, 1, OverTCP | GRPCApplies},

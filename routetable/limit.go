@@ -120,6 +120,9 @@ type Limit struct {
 	// How much a tenant may use beyond the monthly rate of its plan, by plan. The tenant's usage shows that rate as its
 	// `limit`, and the excess as `overage`. Each plan needs a monthly rate in `plan_rates`.
 	PlanOverage map[string]int64 `json:"plan_overage,omitempty"`
+
+	// The team that the limit belongs to. A node adds this key if the name begins with a team's name and a dot.
+	Team string `json:"team,omitempty"`
 }
 
 // Weight says what one token of a language model costs. If the weights are prices in dollars per million tokens, the

@@ -54,6 +54,9 @@ type Spec struct {
 
 	// The controllers that own objects of this file. `meshgw routes get --owners` writes this list for a backup.
 	Owners []Owner `json:"owners,omitempty"`
+
+	// The teams that deploy their own routes, each with its hosts and paths.
+	Teams []Team `json:"teams,omitempty"`
 }
 
 // Owner lists the objects of a route file that belong to one controller. Applying the file gives these objects to that
@@ -92,6 +95,7 @@ const (
 	KindTenant   = "tenant"
 	KindAccess   = "access"
 	KindListener = "listener"
+	KindTeam     = "team"
 	KindSetting  = "setting" // of the whole table
 )
 
@@ -100,7 +104,7 @@ const settingTrial = "trial"
 
 // Kinds returns the kinds of objects, in the order of a route file.
 func Kinds() []string {
-	return []string{KindUpstream, KindRoute, KindLimit, KindTenant, KindAccess, KindListener, KindSetting}
+	return []string{KindUpstream, KindRoute, KindLimit, KindTenant, KindAccess, KindListener, KindTeam, KindSetting}
 }
 
 // ID is the kind and name of an object.
@@ -120,7 +124,7 @@ func (id ID) Compare(o ID) int {
 	return cmp.Or(strings.Compare(id.Kind, o.Kind), strings.Compare(id.Name, o.Name))
 }
 
-// Object is an *Upstream, *Route, *Limit, *Tenant, *Access, *Listener or *Trial.
+// Object is an *Upstream, *Route, *Limit, *Tenant, *Access, *Listener, *Team or *Trial.
 type Object interface {
 	ID() ID
 }
@@ -140,6 +144,8 @@ func NewObject(kind string) Object {
 		return new(Access)
 	case KindListener:
 		return new(Listener)
+	case KindTeam:
+		return new(Team)
 	case KindSetting:
 		return new(Trial)
 	}
@@ -165,6 +171,9 @@ func (a *Access) ID() ID { return ID{KindAccess, a.Name} }
 func (l *Listener) ID() ID { return ID{KindListener, l.Name} }
 
 // ID implements Object.
+func (t *Team) ID() ID { return ID{KindTeam, t.Name} }
+
+// ID implements Object.
 func (t *Trial) ID() ID { return ID{KindSetting, settingTrial} }
 
 // object is a pointer to an object type.
@@ -182,6 +191,7 @@ type Objects struct {
 	Tenants   []*Tenant
 	Access    []*Access
 	Listeners []*Listener
+	Teams     []*Team
 	Trial     *Trial // nil = none
 
 	// ProgramOf returns the name of the program that owns an object, or "" if no program does. If it
@@ -204,6 +214,8 @@ func (os *Objects) Add(o Object) {
 		os.Access = append(os.Access, o)
 	case *Listener:
 		os.Listeners = append(os.Listeners, o)
+	case *Team:
+		os.Teams = append(os.Teams, o)
 	case *Trial:
 		os.Trial = o
 	}
@@ -217,6 +229,7 @@ func (os *Objects) All(yield func(Object) bool) {
 		each(os.Tenants, yield) &&
 		each(os.Access, yield) &&
 		each(os.Listeners, yield) &&
+		each(os.Teams, yield) &&
 		(os.Trial == nil || yield(os.Trial))
 }
 
@@ -233,6 +246,7 @@ func (s *Spec) Objects() Objects {
 		Tenants:   pointers[Tenant](s.Tenants),
 		Access:    pointers[Access](s.Access),
 		Listeners: pointers[Listener](s.Listeners),
+		Teams:     pointers[Team](s.Teams),
 		Trial:     s.Trial,
 	}
 }
@@ -260,6 +274,8 @@ func (s *Spec) Add(o Object) {
 		s.Access = append(s.Access, *o)
 	case *Listener:
 		s.Listeners = append(s.Listeners, *o)
+	case *Team:
+		s.Teams = append(s.Teams, *o)
 	case *Trial:
 		s.Trial = new(*o)
 	}
@@ -275,6 +291,7 @@ func (s *Spec) sorted(bad map[ID]bool) Objects {
 		Tenants:   byName[Tenant](s.Tenants, bad),
 		Access:    byName[Access](s.Access, bad),
 		Listeners: byName[Listener](s.Listeners, bad),
+		Teams:     byName[Team](s.Teams, bad),
 	}
 	if s.Trial != nil && !bad[s.Trial.ID()] {
 		all.Trial = s.Trial

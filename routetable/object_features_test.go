@@ -10,7 +10,8 @@ import (
 
 // specFiles are the files of this package whose comments become the schema and the reference.
 var specFiles = []string{
-	"auth.go", "bymodel.go", "limit.go", "listener.go", "object.go", "rewrite.go", "route.go", "tenant.go", "upstream.go",
+	"auth.go", "bymodel.go", "limit.go", "listener.go", "object.go", "rewrite.go", "route.go", "team.go", "tenant.go",
+	"upstream.go",
 }
 
 // specComments returns the comments of all types of a route file, including those of features.

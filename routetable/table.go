@@ -20,6 +20,7 @@ type Table struct {
 	tenants  []*CompiledTenant
 	access   CompiledAccess
 	trial    *Trial
+	teams    []*Team
 
 	listeners []*Listener
 	// listenerHosts has an entry for each listener that does not serve all hosts alike.

@@ -85,6 +85,9 @@ type Upstream struct {
 	// protocol `http1`.
 	// Default: on.
 	KeepAlive *KeepAlive `json:"keepalive,omitempty"`
+
+	// The team that the upstream belongs to. A node adds this key if the name begins with a team's name and a dot.
+	Team string `json:"team,omitempty"`
 }
 
 // KeepAlive configures the reuse of HTTP/1.1 connections to endpoints. Use it for a server that closes connections

@@ -54,6 +54,7 @@ func (v *validator) all(part *Spec, all Objects) Problems {
 	validateAll[Tenant](v, "tenants", part.Tenants, v.tenant)
 	validateAll[Access](v, "access", part.Access, v.access)
 	validateAll[Listener](v, "listeners", part.Listeners, v.listener)
+	validateAll[Team](v, "teams", part.Teams, func(*Team) {})
 	if part.Trial != nil {
 		v.enter(settingTrial, part.Trial)
 		v.trial(part.Trial)

@@ -24,7 +24,7 @@ func (d *decoder) defaults(block *node) map[string]*node {
 		at := &path{&path{key: "defaults"}, k.text, 0}
 		into := routetable.NewObject(k.text)
 		if into == nil || k.text == routetable.KindSetting {
-			d.report(k, at, "unknown key %q: expected upstream, route, limit, tenant, access or listener", k.text)
+			d.report(k, at, "unknown key %q: expected upstream, route, limit, tenant, access, listener or team", k.text)
 			continue
 		}
 		if name := part.get("name"); name != nil {

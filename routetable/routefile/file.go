@@ -107,6 +107,7 @@ func Decode(env func(name string) (value string, set bool), files ...Source) (*F
 	decodeList(&d, "tenants", f.objects, &f.Spec.Tenants)
 	decodeList(&d, "access", f.objects, &f.Spec.Access)
 	decodeList(&d, "listeners", f.objects, &f.Spec.Listeners)
+	decodeList(&d, "teams", f.objects, &f.Spec.Teams)
 	for _, n := range f.objects[trialKey] { // one at most
 		d.value(n, &path{key: trialKey}, reflect.ValueOf(&f.Spec.Trial).Elem())
 	}
@@ -138,7 +139,7 @@ func (f *File) tooMany() (p routetable.Problem, many bool) {
 // objectLists returns the keys of the lists, in the order of routetable.Kinds. trialKey has a mapping
 // instead of a list.
 func objectLists() []string {
-	return []string{"upstreams", "routes", "limits", "tenants", "access", "listeners", trialKey}
+	return []string{"upstreams", "routes", "limits", "tenants", "access", "listeners", "teams", trialKey}
 }
 
 const trialKey = "trial"
@@ -200,6 +201,7 @@ func (f *File) collect(root *node) routetable.Problems {
 		"tenants":   routetable.KindTenant,
 		"access":    routetable.KindAccess,
 		"listeners": routetable.KindListener,
+		"teams":     routetable.KindTeam,
 		trialKey:    routetable.KindSetting,
 	}
 	defaults := d.defaults(root.get("defaults"))
@@ -224,6 +226,7 @@ func (f *File) collect(root *node) routetable.Problems {
 				"tenants":   {},
 				"access":    {},
 				"listeners": {},
+				"teams":     {},
 				trialKey:    {},
 				"defaults":  {},
 				"include":   {},

@@ -43,8 +43,13 @@ func (o *outline) add(file Source, root *node) {
 }
 
 func (o *outline) declaresNone(kind string) bool {
+	if kind == routetable.KindTeam && !slices.Contains(o.listed, kind) && slices.ContainsFunc(o.blank, hasList) {
+		return false // see emptyKeys
+	}
 	return !slices.Contains(o.blank, kind) && (o.hasContent || slices.Contains(o.listed, kind))
 }
+
+func hasList(kind string) bool { return kind != routetable.KindSetting }
 
 // absentKinds returns the kinds of which spec has no objects, divided into those that the files declare to have none,
 // and those that they say nothing about. If an include matches no file, the objects of any kind may be in the files
@@ -75,6 +80,9 @@ func (o *outline) emptyKeys(spec *routetable.Spec) (lists, blanks []string) {
 	none, undeclared := o.absentKinds(spec)
 	hasObjects := len(none)+len(undeclared) < len(routetable.Kinds())
 	for _, kind := range undeclared {
+		if kind == routetable.KindTeam && len(blanks) > 0 {
+			continue // any other list without a value keeps the teams too
+		}
 		if kind != routetable.KindSetting || hasObjects || len(blanks) == 0 {
 			blanks = append(blanks, listKey(kind))
 		}
