@@ -348,6 +348,32 @@ func TestAnOldExportTakesNothingBack(t *testing.T) {
 	r.wantKey(keys["downgraded"], "downgraded gold")
 }
 
+func TestAnUndatedImportUndoesOnlyOtherImports(t *testing.T) {
+	t.Parallel()
+	r := newSeller(t)
+	file := func(plan string, calls int64) api.TenantBatch {
+		r.now = r.now.Add(day)
+		return api.TenantBatch{Tenants: []api.TenantRecord{{Name: "acme", Plan: plan, Quotas: *ownCalls(calls)}}}
+	}
+	r.load(file("pro", 9))
+	wantEffectKinds(t, r.load(file("free", 5)), api.ImportPlanChanged, api.ImportQuotasChanged)
+	wantEffectKinds(t, r.load(file("pro", 9)), api.ImportPlanChanged, api.ImportQuotasChanged)
+
+	r.now = r.now.Add(day)
+	r.change("acme", api.TenantRequest{Plan: "free", Quotas: ownCalls(5)})
+	downgraded := r.served("acme")
+	wantEffectKinds(t, r.load(file("pro", 9)), api.ImportPlanKept, api.ImportQuotasKept)
+	if got := r.served("acme"); got != downgraded {
+		t.Errorf("got the terms %q, want %q", got, downgraded)
+	}
+
+	restoring := asApplication
+	restoring.Restore = true
+	result, err := r.ImportTenants(t.Context(), file("pro", 9), restoring)
+	r.must(err)
+	wantEffectKinds(t, result, api.ImportPlanChanged, api.ImportQuotasChanged)
+}
+
 func TestExportsCarryPendingChangesInAnyOrder(t *testing.T) {
 	t.Parallel()
 	source := newSeller(t)

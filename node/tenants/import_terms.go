@@ -135,10 +135,30 @@ func applies(imported, stored terms.State) bool {
 	return imported.Value != stored.Value || (imported.Begins != 0 && !haveSamePending(imported, stored))
 }
 
+// undoesCall reports whether an undated value is an earlier value of a setting that a call has changed last. The file
+// is then probably older than that call. A value that an import has written is not protected, so that a series of
+// files can move a tenant back and forth.
+func (im *importer) undoesCall(name string, ids []uint64, setting terms.Setting, imported, stored terms.State) bool {
+	if im.mayRestore || imported.Decided != 0 || imported.Value == stored.Value {
+		return false
+	}
+	timeline := terms.NewTimeline(im.changesOf(name, ids), setting)
+	hadValue := slices.ContainsFunc(timeline, func(c terms.Change) bool { return c.Value == imported.Value })
+	if !hadValue || imported.Value == stored.Next {
+		return false
+	}
+	last := timeline[len(timeline)-1]
+	return !last.IsUndated && last.Decided >= last.Written
+}
+
 func haveSamePending(a, b terms.State) bool { return a.Begins == b.Begins && a.Next == b.Next }
 
 // importTerm writes an imported setting with its pending change. stored has what the tenant has without that write.
 func (im *importer) importTerm(name string, ids []uint64, setting terms.Setting, imported, stored terms.State) error {
+	if imported.Decided == 0 && im.find(name) != nil {
+		// The value was chosen before the import. That distinguishes it from the value of a call; see undoesCall.
+		imported.Decided = max(im.now.UnixMilli()-1, stored.Decided+1)
+	}
 	c := terms.Change{Setting: setting, Value: imported.Value, Decided: imported.Decided}
 	pending := terms.Change{Setting: setting, Value: imported.Next, Begins: imported.Begins, Decided: imported.Decided}
 	im.warnOfCancellation(name, stored, pending)
@@ -167,7 +187,7 @@ func (im *importer) importTerm(name string, ids []uint64, setting terms.Setting,
 func (im *importer) importPlan(t api.TenantRecord, ids []uint64, stored terms.State) (terms.State, error) {
 	imported := im.importedPlan(t)
 	imported.Value = cmp.Or(imported.Value, stored.Value)
-	if !applies(imported, stored) {
+	if !applies(imported, stored) || im.undoesCall(t.Name, ids, terms.Plan, imported, stored) {
 		if isKeptAgainst(imported, stored) {
 			im.report(api.ImportPlanKept, t.Name, "", keptInsteadOf(describePlan(stored), describePlan(imported)))
 		}
@@ -180,9 +200,9 @@ func (im *importer) importPlan(t api.TenantRecord, ids []uint64, stored terms.St
 	return imported, im.importTerm(t.Name, ids, terms.Plan, imported, stored)
 }
 
-// isKeptAgainst reports whether a stored setting that stays differs from a dated imported setting.
+// isKeptAgainst reports whether a stored setting that stays differs from an imported setting.
 func isKeptAgainst(imported, stored terms.State) bool {
-	return imported.Decided != 0 && (imported.Value != stored.Value || !haveSamePending(imported, stored))
+	return imported.Value != stored.Value || (imported.Decided != 0 && !haveSamePending(imported, stored))
 }
 
 func describePlan(s terms.State) string {
@@ -199,7 +219,7 @@ func (im *importer) importQuotas(t api.TenantRecord, ids []uint64, old settings)
 	if err != nil {
 		return err
 	}
-	if !applies(imported, stored) {
+	if !applies(imported, stored) || im.undoesCall(t.Name, ids, terms.Quotas, imported, stored) {
 		if isKeptAgainst(imported, stored) {
 			im.report(api.ImportQuotasKept, t.Name, "", "")
 		}
