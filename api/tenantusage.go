@@ -28,7 +28,7 @@ type TenantQuota struct {
 	Cost      string    `json:"cost,omitempty"`  // What the limit counts, as in the route file. It is absent if the limit counts requests.
 	Limit     int64     `json:"limit"`           // The whole quota, including `extra` but not the overage that the plan allows. With `month`, rows that share an own quota each have their part of it. For an hourly or daily limit, it is the burst.
 	Used      int64     `json:"used"`            // The amount that is spent. Without `month`, it includes the period's other plans under an own quota. For an hourly or daily limit, it includes reservations, and falls as the quota refills.
-	Remaining int64     `json:"remaining"`       // The amount that is left. It is never negative.
+	Remaining int64     `json:"remaining"`       // The amount that is left. Without `month`, it includes the credits that the tenant can use. It is never negative.
 	Resets    time.Time `json:"resets,omitzero"` // When a monthly quota starts again. It is absent for other limits.
 	Scope     string    `json:"scope"`           // One of `mesh`, `region` and `node`. With `region`, the amounts are those of the region with the highest use. With `node`, they are those of the node that has answered.
 	Shadow    bool      `json:"shadow,omitzero"` // Whether the limit is a dry run that rejects nothing.
@@ -54,6 +54,10 @@ type TenantQuota struct {
 
 	Extra   int64 `json:"extra,omitzero"`   // The part of the period's extra amount that belongs to this count.
 	Overage int64 `json:"overage,omitzero"` // By how much `used` exceeds `limit`, if the tenant or its plan has an overage cap. Without `month`, it is the sum of the rows of the running statement.
+
+	// The tenant's prepaid credits, if the limit has `credits`. With `month`, it is a number instead: the part of `used`
+	// that the row has drawn from the credits.
+	Credits QuotaCredits `json:"credits,omitzero"`
 }
 
 // TenantUsage returns the usage of a stored tenant, or of a tenant in the route table.

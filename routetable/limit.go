@@ -18,9 +18,9 @@ type Limit struct {
 	// The name by which routes refer to the limit.
 	Name string `json:"name"`
 
-	// The sustained rate of requests for each key. A limit needs `rate`, `concurrency` or both. Only a limit with a
-	// `descriptor` can have a rate of zero, which rejects every request. `N/month` is a quota for each calendar month in
-	// UTC, which does not refill during the month.
+	// The sustained rate of requests for each key. A limit needs `rate`, `concurrency` or both. `N/month` is a quota
+	// for each calendar month in UTC, which does not refill during the month. A rate of zero needs a `descriptor`, with
+	// which it rejects every request, or is `0/month` with `credits`.
 	Rate *Rate `json:"rate,omitempty"`
 
 	// The number of requests that may arrive at once. It requires `rate`, and is an error with a rate per month.
@@ -121,6 +121,11 @@ type Limit struct {
 	// `limit`, and the excess as `overage`. Each plan needs a monthly rate in `plan_rates`.
 	PlanOverage map[string]int64 `json:"plan_overage,omitempty"`
 
+	// Lets a stored tenant use its prepaid credits once its monthly quota and its extra amount are used up. With the rate
+	// `0/month`, the tenant has only its credits, and gets 402 without them. It requires a rate per month and
+	// `key: tenant`, and cannot be combined with `scope: node`.
+	Credits bool `json:"credits,omitempty"`
+
 	// The team that the limit belongs to. A node adds this key if the name begins with a team's name and a dot.
 	Team string `json:"team,omitempty"`
 }
@@ -173,6 +178,9 @@ type Descriptor struct {
 const Month = 30 * day
 
 func (r *Rate) isMonthly() bool { return r != nil && r.Per == Month }
+
+// isZeroQuota reports whether r is 0/month on a limit with credits. r may be nil.
+func (l *Limit) isZeroQuota(r *Rate) bool { return l.Credits && r.isMonthly() && r.N == 0 }
 
 // HasMonthlyRate reports whether the limit has a rate per month, for all requests or for a tenant or a plan.
 func (l *Limit) HasMonthlyRate() bool {

@@ -22,9 +22,14 @@ func compileLimit(l *Limit) *CompiledLimit {
 		OpenAlone:   l.WhenIsolated == "open",
 		XHeaders:    valueOr(l.XHeaders, true),
 		Shadow:      l.Shadow,
-		Blocked:     l.Rate != nil && l.Rate.N == 0,
+		Credits:     l.Credits,
+		ZeroQuota:   l.isZeroQuota(l.Rate),
 	}
 	r.N, r.Per, r.Burst = compileRate(l.Rate, l.explicitBurst())
+	if r.ZeroQuota {
+		r.N = 1 // zero would mean that there is no rate
+	}
+	r.Blocked = l.Rate != nil && r.N == 0
 	for _, text := range l.Key {
 		if part, ok := keyPart(text); ok && text != "none" {
 			r.Key = append(r.Key, part)

@@ -17,9 +17,14 @@ func (v *validator) limit(l *Limit) {
 	} else if l.Rate == nil && l.Concurrency == 0 && l.Cost == "" {
 		v.errorf("", "expected rate, concurrency or both")
 	}
-	if l.Descriptor == nil || l.Rate == nil || l.Rate.N > 0 {
+	switch {
+	case l.Rate == nil || l.Rate.N > 0 || (l.Descriptor == nil && !l.Rate.isMonthly()):
 		v.rate("", l.Rate, l.explicitBurst(), l.Concurrency)
+	case l.Descriptor == nil:
+		v.zeroQuota("rate", l)
+		v.rate("", nil, nil, l.Concurrency)
 	}
+	v.credits(l)
 	v.monthlyBurst("burst", l.Burst, l.HasMonthlyRate())
 	v.cost(l)
 	v.count(l)

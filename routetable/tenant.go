@@ -94,6 +94,31 @@ type OwnQuota struct {
 	HasOverage bool // if false, the tenant keeps the overage of its plan
 }
 
+// Credits are the totals of a stored tenant's prepaid credits for one limit.
+type Credits struct {
+	Limit              string
+	Granted, Withdrawn int64
+	Imported           int64 // what the tenant had drawn before an import created it
+}
+
+// CreditsFor returns the tenant's credits for a limit, whose name has no plan. They are zero if it has none.
+func (t *CompiledTenant) CreditsFor(limit string) Credits {
+	for _, c := range t.Credits {
+		if c.Limit == limit {
+			return c
+		}
+	}
+	return Credits{}
+}
+
+// AllStoredIDs returns StoredID, followed by the IDs with which other nodes have created the same tenant.
+func (t *CompiledTenant) AllStoredIDs() []string {
+	if t.StoredIDs == nil {
+		return []string{t.StoredID}
+	}
+	return t.StoredIDs
+}
+
 // CountsByTenantAlone reports whether the limit has one count for each tenant.
 func (r *CompiledLimit) CountsByTenantAlone() bool {
 	return len(r.Key) == 1 && r.Key[0].Kind == KeyTenant

@@ -27,11 +27,35 @@ func (v *validator) planOverage(l *Limit) {
 	}
 	for _, plan := range slices.Sorted(maps.Keys(l.PlanOverage)) {
 		field := "plan_overage." + plan
-		if rate := l.PlanRates[plan]; rate.isMonthly() {
+		switch rate := l.PlanRates[plan]; {
+		case l.isZeroQuota(&rate):
+			v.errorf(field, "cannot be combined with the rate 0/month, under which the plan %q uses only its credits: "+
+				"remove the overage, or give the plan a quota", plan)
+		case rate.isMonthly():
 			v.Range(field, l.PlanOverage[plan], 0, max(0, maxCount-rate.N))
-		} else {
+		default:
 			v.errorf(field, "needs a monthly rate for the plan %q: add one to plan_rates, such as 10000/month", plan)
 		}
+	}
+}
+
+// credits checks that a limit with credits has statements, from which the balances are computed.
+func (v *validator) credits(l *Limit) {
+	switch {
+	case !l.Credits:
+	case !l.HasMonthlyRate():
+		v.errorf("credits", "needs a rate per month, such as 1000/month, or 0/month for tenants that have only credits")
+	case !slices.Equal(l.Key, []string{"tenant"}):
+		v.errorf("credits", "needs a limit that counts by tenant alone: set key to tenant")
+	case l.Scope == "node" || l.Scope == "region":
+		v.errorf("credits", "cannot be combined with scope: %s, because a balance belongs to the whole mesh", l.Scope)
+	}
+}
+
+// zeroQuota checks the rate 0/month in a field of a limit.
+func (v *validator) zeroQuota(field string, l *Limit) {
+	if !l.Credits {
+		v.errorf(field, "0/month would reject every request: add credits: true, or allow at least 1/month")
 	}
 }
 
@@ -47,9 +71,12 @@ func (v *validator) namedRates(l *Limit, key string, rates map[string]Rate) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(rates)) {
 		field := key + "." + name
-		if rate := rates[name]; rate.hasKnownUnit() {
+		switch rate := rates[name]; {
+		case rate.isMonthly() && rate.N == 0:
+			v.zeroQuota(field, l)
+		case rate.hasKnownUnit():
 			v.Range(field, rate.N, 1, maxCount)
-		} else {
+		default:
 			v.errorf(field, "expected a rate such as 100/s, 10/m, 5/h, 1/d or 1000/month")
 		}
 	}

@@ -108,6 +108,7 @@ func hasLongQuota(l *routetable.CompiledLimit) bool {
 }
 
 func (e *quotaEdit) changeLimit(before, after *routetable.CompiledLimit) {
+	e.changeCredits(before, after)
 	switch {
 	case before == nil && after == nil:
 	case before == nil:
@@ -247,7 +248,9 @@ func (e *quotaEdit) findRenamedLimits() {
 			continue
 		}
 		format := "the counts start again under limit %s, because those of limit %s stay with that name"
-		if replaced[i].HasStatements() {
+		if replaced[i].Credits {
+			format += ", as do the balances of credits, extra calls and the tenants' own quotas"
+		} else if replaced[i].HasStatements() {
 			format += ", as do extra calls and the tenants' own quotas"
 		}
 		e.warn(routetable.KindLimit, l.Name, format, l.Name, replaced[i].Name)

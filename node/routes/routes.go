@@ -227,6 +227,9 @@ func (r *Routes) commitEdit(prepare prepareFunc, dryRun bool) (*replica.Prepared
 		if err := r.checkStoredCopies(p); err != nil {
 			return nil, err
 		}
+		if err := r.checkCredits(p); err != nil {
+			return nil, err
+		}
 		return p, r.checkPlacement(p)
 	}, dryRun)
 }

@@ -142,7 +142,7 @@ func (d *draft) setSuspension(name string, r *record) error {
 	return nil
 }
 
-// RemoveTenant removes a tenant with its keys. The tenant's revocations and its history stay.
+// RemoveTenant removes a tenant with its keys and credits. The tenant's revocations and its history stay.
 func (s *Store) RemoveTenant(ctx context.Context, name string, o api.TenantOptions) (api.TenantChange, error) {
 	var removed api.Tenant
 	remove := func(d *draft) error {
@@ -152,6 +152,7 @@ func (s *Store) RemoveTenant(ctx context.Context, name string, o api.TenantOptio
 		}
 		removed = d.describe(a)
 		d.recordRemoval(a)
+		d.deleteTotals(d.totalsOf(name, a.ids))
 		for _, entry := range d.relied {
 			if _, exists := d.values.Get(entry); exists {
 				d.writes[entry] = nil

@@ -47,6 +47,7 @@ type draft struct {
 	relied     []string           // unchanged entries that a node must have before it confirms the change
 	newTenants int
 	newKeys    int                    // keys and revocations, less those that the draft deletes
+	newTotals  int                    // m/ entries, less those that the draft deletes
 	newScopes  []routetable.KeyScopes // of the keys that the draft adds
 	warnings   []string
 }
@@ -123,6 +124,10 @@ func (d *draft) checkBounds() error {
 		return api.NewProblem(http.StatusConflict,
 			"nothing was changed, because a mesh stores at most %d keys, "+
 				"including those that were revoked in the last 90 days", maxKeys)
+	case d.newTotals > 0 && d.totals.count+d.newTotals > maxTotals:
+		return api.NewProblem(http.StatusConflict,
+			"nothing was changed, because a mesh stores at most %d totals of credits: remove some tenants first",
+			maxTotals)
 	}
 	return nil
 }

@@ -29,6 +29,7 @@ const (
 	kindRegions    = "g" // g/NAME/ID has a later list of regions, which may be empty
 	kindSuspension = "s" // s/NAME/ID exists while the tenant is suspended
 	kindHistory    = "h" // h/NAME/ID/RANDOM has a change of the plan or the own quotas, or a removal; see history.go
+	kindTotal      = "m" // m/NAME/ID/RANDOM has a total of the credits for one limit; see credits.go
 	kindKey        = "k" // k/HASH has the tenant, the ID, the key's name, the time and the expiry
 	kindRevocation = "r" // r/HASH has the tenant, the key's name and the time; it wins over both kinds of keys
 
@@ -69,6 +70,10 @@ type record struct {
 
 	setting       uint8  // the terms.Setting of an h/ entry
 	copiedVersion uint64 // the version of the entry that an h/ entry is a copy of
+
+	limit  string
+	total  uint8 // the totalKind of an m/ entry
+	amount int64
 }
 
 func (r *record) fields() protofields.Message {
@@ -95,6 +100,9 @@ func (r *record) fields() protofields.Message {
 		25: &r.decided,
 		26: &r.setting,
 		27: &r.copiedVersion,
+		28: &r.limit,
+		29: &r.total,
+		30: &r.amount,
 	}
 }
 

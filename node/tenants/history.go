@@ -2,18 +2,11 @@ package tenants
 
 import (
 	"cmp"
-	"encoding/base64"
-	"encoding/binary"
-	"maps"
-	"math/rand/v2"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/tenants/terms"
-	"github.com/meshgw/meshgw/routetable"
 )
 
 // The history of a name consists of its h/ entries, which are never rewritten, and of its t/, p/ and o/ entries. This
@@ -29,77 +22,11 @@ const (
 // termKinds are the kinds of entries besides h/ that have a plan or own quotas.
 var termKinds = []string{kindCreation, kindPlan, kindQuotas}
 
-// historyIndex finds the h/ entries of a name. It needs Store.mu.
-type historyIndex struct {
-	entries map[string][]string // by name
-	count   int
-	sorted  []string // the names; nil until sortedNames is called
-}
-
-// newHistoryEntry returns a key that no other change has. With the longest name, it just fits into maxEntry.
-func newHistoryEntry(name string, id uint64) string {
-	random := base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint64(nil, rand.Uint64()))
-	return tenantEntry(kindHistory, name, id) + "/" + random
-}
-
-// parseHistoryEntry reads the key of an h/ entry. It returns false for any other key.
-func parseHistoryEntry(entry string) (name string, id uint64, ok bool) {
-	rest, isHistory := strings.CutPrefix(entry, kindHistory+"/")
-	if !isHistory {
-		return "", 0, false
-	}
-	name, rest, _ = strings.Cut(rest, "/")
-	idText, _, _ := strings.Cut(rest, "/")
-	id, err := strconv.ParseUint(idText, 16, 64)
-	return name, id, err == nil && routetable.IsName(name)
-}
-
-// follow notes whether an entry exists.
-func (h *historyIndex) follow(name, entry string, exists bool) {
-	before := len(h.entries[name])
-	entries := slices.DeleteFunc(h.entries[name], func(other string) bool { return other == entry })
-	if exists {
-		entries = append(entries, entry)
-	}
-	h.count += len(entries) - before
-	h.entries[name] = entries
-	if len(entries) == 0 {
-		delete(h.entries, name)
-	}
-	if (before == 0) != (len(entries) == 0) {
-		h.sorted = nil
-	}
-}
-
-func (h *historyIndex) sortedNames() []string {
-	if h.sorted == nil {
-		h.sorted = slices.Sorted(maps.Keys(h.entries))
-	}
-	return h.sorted
-}
-
-// loadHistory follows the h/ entries among some changed entries, which are sorted.
-func (x *index) loadHistory(changed []string) {
-	var names []string
-	for _, entry := range changed {
-		if name, _, ok := parseHistoryEntry(entry); ok {
-			_, exists := x.values.Get(entry)
-			x.history.follow(name, entry, exists)
-			names = append(names, name)
-		}
-	}
-	for _, name := range slices.Compact(names) {
-		if a := x.find(name); a != nil {
-			x.loadAccount(a, a.ids)
-		}
-	}
-}
-
 // recordedChanges returns the changes in the h/ entries of a name, for all IDs that it has had.
 func (x *index) recordedChanges(name string) (changes []terms.Change) {
 	for _, entry := range x.history.entries[name] {
 		if r, version := x.read(entry); version != 0 {
-			_, id, _ := parseHistoryEntry(entry)
+			_, id, _ := parseUniqueEntry(kindHistory, entry)
 			c := r.change(id, terms.Setting(r.setting), cmp.Or(r.copiedVersion, version))
 			c.Entry = entry
 			changes = append(changes, c)

@@ -145,13 +145,13 @@ func (d *draft) addToHistory(name string, changes []terms.Change) {
 		if c.Version != math.MaxUint64 {
 			r.copiedVersion = c.Version
 		}
-		d.writes[newHistoryEntry(name, c.ID)] = r
+		d.writes[newUniqueEntry(kindHistory, name, c.ID)] = r
 	}
 	d.growth.add(name, len(changes))
 }
 
 func (d *draft) deleteFromHistory(entry string) {
-	name, _, isHistory := parseHistoryEntry(entry)
+	name, _, isHistory := parseUniqueEntry(kindHistory, entry)
 	if _, isDrafted := d.writes[entry]; isHistory && !isDrafted {
 		d.writes[entry] = nil
 		d.growth.add(name, -1)
@@ -221,7 +221,7 @@ func (d *draft) dropEndedHistoryOf(name string) {
 	d.growth.add(name, 0)
 	horizon := historyBegins(d.now).UnixMilli()
 	isOld := func(entry string) bool {
-		_, id, _ := parseHistoryEntry(entry)
+		_, id, _ := parseUniqueEntry(kindHistory, entry)
 		return createdAt(id) <= horizon
 	}
 	if !slices.ContainsFunc(d.history.entries[name], isOld) {

@@ -42,10 +42,12 @@ type index struct {
 	groups      placement.Counts
 	sorted      []string // the names of the tenants; nil until sortedNames is called
 
-	withQuotas map[string]*account // the tenants that have quotas of their own, or will have them
+	withQuotas map[string]*account // the tenants that have credits or quotas of their own, or will have them
 	quotaEdits uint64              // grows with each change of withQuotas
 
-	history   historyIndex
+	totals uniqueEntries // the m/ entries
+
+	history   uniqueEntries
 	pending   map[string]*account // the accounts with pending changes
 	nextDue   int64               // no pending change begins earlier; in milliseconds since 1970
 	scheduled int                 // the number of accounts with isScheduled
@@ -98,7 +100,8 @@ func newIndex(values *owned.Map, now func() time.Time) *index {
 		groups:      placement.Counts{},
 		restricted:  map[string]int{},
 		withQuotas:  map[string]*account{},
-		history:     historyIndex{entries: map[string][]string{}},
+		totals:      uniqueEntries{entries: map[string][]string{}},
+		history:     uniqueEntries{entries: map[string][]string{}},
 		pending:     map[string]*account{},
 	}
 }
@@ -215,7 +218,8 @@ func (x *index) update(changed []string) {
 	if len(changed) > maxResorted {
 		x.sorted = nil
 	}
-	x.loadHistory(changed)
+	x.loadUnique(kindHistory, &x.history, changed)
+	x.loadUnique(kindTotal, &x.totals, changed)
 	for _, entry := range slices.Backward(changed) { // keys last, so that none works before its revocation is known
 		kind, rest, _ := strings.Cut(entry, "/")
 		if slices.Contains(tenantKinds, kind) {
@@ -352,6 +356,7 @@ type settings struct {
 	isSuspended    bool
 	created        int64 // seconds since 1970
 	cell, regions  attribute
+	credits        []routetable.Credits
 
 	planState, quotasState terms.State // what plan and billing.quotas are derived from
 }
@@ -381,6 +386,7 @@ func (x *index) settingsOf(name string, ids []uint64) (s settings) {
 			}
 		}
 	}
+	s.credits = x.creditsOf(name, ids)
 	now := x.now().UnixMilli()
 	s.planState = terms.NewTimeline(changes, terms.Plan).At(now)
 	s.quotasState = terms.NewTimeline(changes, terms.Quotas).At(now)
@@ -396,6 +402,12 @@ func (s settings) tenant(name string, ids []uint64) *live.Tenant {
 	rule, _ := routetable.NewStoredTenant(name, formatID(ids[0]), s.plan, s.priority)
 	rule.Suspended = s.isSuspended
 	s.billing.applyTo(&rule)
+	rule.Credits = s.credits
+	if len(ids) > 1 {
+		for _, id := range ids {
+			rule.StoredIDs = append(rule.StoredIDs, formatID(id))
+		}
+	}
 	rule.Cell = s.cell.value
 	rule.Regions = routetable.NewRegionSet(splitRegions(s.regions.value))
 	return &live.Tenant{CompiledTenant: &rule}

@@ -126,10 +126,10 @@ func (d *draft) hasBilledLimit(name string) bool {
 	return slices.ContainsFunc(d.tables, hasLimit)
 }
 
-// countOwnQuotas follows the arrival (+1) or the departure (-1) of a version of an account, if it has own quotas or a
-// pending change gives it some.
+// countOwnQuotas follows the arrival (+1) or the departure (-1) of a version of an account, if it has credits or own
+// quotas, or a pending change gives it own quotas.
 func (x *index) countOwnQuotas(a *account, change int) {
-	hasQuotas := len(a.tenant.OwnQuotas) > 0
+	hasQuotas := len(a.tenant.OwnQuotas)+len(a.tenant.Credits) > 0
 	for later := a.later; later != nil; later = later.next {
 		hasQuotas = hasQuotas || len(later.tenant.OwnQuotas) > 0
 	}
@@ -152,8 +152,8 @@ func (s *Store) QuotaEdits() uint64 {
 	return s.index.quotaEdits
 }
 
-// WithOwnQuotas returns the tenants that have quotas of their own, in any order. They have the pending terms that begin
-// no later than at.
+// WithOwnQuotas returns the tenants that have credits or quotas of their own, in any order. They have the pending terms
+// that begin no later than at.
 func (s *Store) WithOwnQuotas(at time.Time) []*routetable.CompiledTenant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -164,7 +164,7 @@ func (s *Store) WithOwnQuotas(at time.Time) []*routetable.CompiledTenant {
 		for later := a.later; later != nil && later.begins <= at.UnixMilli(); later = later.next {
 			t = later.tenant
 		}
-		if len(t.OwnQuotas) > 0 {
+		if len(t.OwnQuotas)+len(t.Credits) > 0 {
 			all = append(all, t.CompiledTenant)
 		}
 	}

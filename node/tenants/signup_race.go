@@ -94,6 +94,7 @@ func (d *draft) withdraw(first storedKey) {
 			d.writes[entry] = nil
 		}
 	}
+	d.deleteTotals(d.totalsOf(first.tenant, []uint64{first.id}))
 	others := d.otherCreations(first)
 	for _, k := range d.keysOf(d.find(first.tenant)) {
 		switch {

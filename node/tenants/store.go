@@ -22,7 +22,7 @@ const (
 	// maxKeysPerTenant lets a tenant fit into a response, and its removal into the tombstones.
 	maxKeysPerTenant = 100
 
-	maxEntries = 9*maxTenants + maxKeys + maxHistory
+	maxEntries = 9*maxTenants + maxKeys + maxHistory + maxTotals
 	maxEntry   = routetable.MaxName + 32 // bytes of an entry's key
 	maxContent = 4096                    // bytes; a key with the most scopes takes about half of it
 	maxBytes   = 512 * maxEntries        // few entries are large
@@ -51,6 +51,11 @@ type Config struct {
 
 	// CheckUpgraded returns an *api.Problem while a member of the mesh would ignore a feature. It may be nil.
 	CheckUpgraded func(feature string) error
+
+	// Drawn returns what the statements of some IDs of a tenant have drawn from its credits for a limit. DrawsGap says why
+	// that may be too little, or returns "". Both may be nil.
+	Drawn    func(tenant, limit string, ids []string) int64
+	DrawsGap func() string
 }
 
 // Store is this node's replica of the stored tenants. It implements gossip.State, and is safe for
@@ -83,6 +88,12 @@ func New(cfg Config) *Store {
 	values := owned.NewMap(bounds, func(string, []byte) error { return nil }) // the index copes with any entry
 	if cfg.CheckUpgraded == nil {
 		cfg.CheckUpgraded = func(string) error { return nil }
+	}
+	if cfg.Drawn == nil {
+		cfg.Drawn = func(string, string, []string) int64 { return 0 }
+	}
+	if cfg.DrawsGap == nil {
+		cfg.DrawsGap = func() string { return "" }
 	}
 	if cfg.Changed == nil {
 		cfg.Changed = func() {}

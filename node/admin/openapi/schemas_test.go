@@ -118,6 +118,8 @@ func (s *schemas) of(t reflect.Type) object {
 		return ref(routeFile)
 	case t == reflect.TypeFor[api.RowSpans]():
 		return s.of(reflect.TypeFor[[]api.TenantSpan]())
+	case t == reflect.TypeFor[api.QuotaCredits]():
+		return object{"oneOf": []any{s.of(reflect.TypeFor[api.TenantCredits]()), s.of(reflect.TypeFor[int64]())}}
 	case t == reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}
 	case t == reflect.TypeFor[json.RawMessage](), t.Kind() == reflect.Interface:
