@@ -117,9 +117,8 @@ func partLeft(d quota.Decision) float64 {
 // reject rejects a request that x.CostLimit has denied.
 func reject(x *exchange.Exchange, all []reservation, c *call) {
 	x.CostLimit.Counts.Refused.Add(1)
-	e := problem.Error{Code: problem.QuotaExceeded, Detail: "Rate limit exceeded: see Retry-After."}
 	isTooLarge := slices.ContainsFunc(all, func(r reservation) bool { return !r.limit.Shadow && r.exceedsBurst })
-	e.MonthUsedUp = !isTooLarge && x.LimitDecision.IsMonthUsedUp()
+	e := problem.LimitExceeded(!isTooLarge && x.LimitDecision.IsMonthUsedUp())
 	switch {
 	case !countsTokens(x.CostLimit):
 	case isTooLarge:
@@ -127,6 +126,8 @@ func reject(x *exchange.Exchange, all []reservation, c *call) {
 		e.Fields = message.Append(nil, "x-should-retry", []byte("false"))
 	case c.couldBoundOutput(x.CostLimit):
 		e.Detail = "Too few tokens are left for a response of unknown length: set max_tokens, or see Retry-After."
+	case e.MonthUsedUp:
+		e.Detail = "Too few tokens of the monthly quota are left for this request: see Retry-After."
 	default:
 		e.Detail = "Too few tokens are left for this request: see Retry-After."
 	}

@@ -233,6 +233,14 @@ func ParseCode(word []byte) Code {
 	return NoError
 }
 
+// LimitExceeded is the error for a request that a rate limit or a monthly quota has rejected.
+func LimitExceeded(monthUsedUp bool) Error {
+	if monthUsedUp {
+		return Error{Code: QuotaExceeded, Detail: "The monthly quota is used up: see Retry-After.", MonthUsedUp: true}
+	}
+	return Error{Code: QuotaExceeded, Detail: "Rate limit exceeded: see Retry-After."}
+}
+
 // BodyTooLarge is the error for a body that is larger than max_body of the route.
 func BodyTooLarge() Error {
 	return Error{Code: TooLarge, Detail: "The body is larger than the route allows.", Close: true}

@@ -73,11 +73,7 @@ func reject(x *exchange.Exchange) bool {
 			Detail: "Too many concurrent requests.",
 		})
 	}
-	return x.Result.Reject(problem.Error{
-		Code:        problem.QuotaExceeded,
-		Detail:      "Rate limit exceeded: see Retry-After.",
-		MonthUsedUp: d.IsMonthUsedUp(),
-	})
+	return x.Result.Reject(problem.LimitExceeded(d.IsMonthUsedUp()))
 }
 
 // Release frees the concurrency slots of the request.

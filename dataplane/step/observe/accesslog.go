@@ -108,6 +108,9 @@ func appendLine(b []byte, x *exchange.Exchange, err error, took time.Duration) [
 	if p := x.Result.Problem; p != nil && (p.Code == problem.Unauthenticated || p.Code == problem.Denied) {
 		b = appendText(append(b, `,"detail":`...), message.UnsafeBytes(p.Detail))
 	}
+	if name := rejectingLimit(x); name != "" {
+		b = appendText(append(b, `,"limit_name":`...), message.UnsafeBytes(name))
+	}
 	if x.Result.GRPCStatus != grpc.Unset {
 		b = appendText(append(b, `,"grpc_status":`...), message.UnsafeBytes(x.Result.GRPCStatus.String()))
 	}

@@ -144,6 +144,14 @@ func errorName(x *exchange.Exchange, err error) string {
 	return ""
 }
 
+// rejectingLimit returns the name of the limit that has rejected the request, or an empty string.
+func rejectingLimit(x *exchange.Exchange) string {
+	if d := &x.LimitDecision; d.Limit != nil && d.Verdict != quota.Allow {
+		return d.Limit.Name
+	}
+	return ""
+}
+
 // clientClosedCode is the error of a request whose client disconnected before the end of the
 // response.
 const clientClosedCode = "client_gone"
@@ -197,9 +205,7 @@ func (rec *Recorder) record(x *exchange.Exchange, err error, took time.Duration)
 	r.Tenant = tenantName(x)
 	r.KeyName = x.APIKey.Name
 	r.KeyExpired = x.APIKey.Expired
-	if x.LimitDecision.Limit != nil && x.LimitDecision.Verdict != quota.Allow {
-		r.Limit = x.LimitDecision.Limit.Name
-	}
+	r.Limit = rejectingLimit(x)
 	if x.Result.Problem != nil {
 		r.Detail = x.Result.Problem.Detail
 	}
