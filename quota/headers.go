@@ -14,7 +14,7 @@ func (l *Limit) Quota() (requests int64, window time.Duration) {
 	}
 	window = max(l.Window, time.Second)
 	if l.Monthly {
-		return int64(l.Burst + l.UsedElsewhere), window
+		return int64(l.Size() + l.UsedElsewhere), window
 	}
 	if l.Window <= 0 && l.Rate > 0 {
 		window = max(time.Second, fromSeconds(math.Ceil(l.Burst/l.Rate)))

@@ -41,6 +41,10 @@ type Limit struct {
 	// only the quota that clients are shown.
 	UsedElsewhere float64
 
+	// IsEmpty says that a monthly quota allows nothing. Burst is then 1, because the Engine divides by it, so the caller
+	// rejects such requests with UsedUp.
+	IsEmpty bool
+
 	// Reserves says that each allowed ChargeReservation is settled with one ChargeCallAlways, even if that costs nothing.
 	// A reservation that is rejected then gets a short RetryAfter if the refunds of running requests may admit it.
 	Reserves bool
@@ -56,6 +60,14 @@ type Limit struct {
 	// ByTenant says that the limit counts by tenant alone. The Engine ignores it. A ledger that runs out of room keeps
 	// the counts of such limits longest.
 	ByTenant bool
+}
+
+// Size returns Burst, or zero if the limit is empty.
+func (l *Limit) Size() float64 {
+	if l.IsEmpty {
+		return 0
+	}
+	return l.Burst
 }
 
 // limitKind says how the home counts the use of a limit.

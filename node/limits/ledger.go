@@ -30,6 +30,11 @@ func (l *Limiter) CountEstimate(limit *quota.Limit, k quota.Key, amount int64) {
 // NoteUsedUp implements billing.Limiter.
 func (l *Limiter) NoteUsedUp(k quota.Key) { l.state.books.NoteUsedUp(k) }
 
+// Allowance implements billing.Limiter.
+func (l *Limiter) Allowance(limit *quota.Limit, k quota.Key) billing.Allowance {
+	return l.state.books.Allowance(limit, k)
+}
+
 // Note implements billing.Limiter.
 func (l *Limiter) Note(k quota.Key, terms billing.Terms) { l.state.books.Note(k, terms) }
 

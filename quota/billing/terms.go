@@ -22,6 +22,21 @@ type Terms struct {
 
 	// OwnQuota marks Quota as the tenant's own, which the counts of all its plans share.
 	OwnQuota bool
+
+	// Credits marks the use beyond Quota and the extra amount as paid with prepaid credits.
+	Credits bool
+}
+
+// An Allowance is what a key may use in its period, as far as one node knows.
+type Allowance struct {
+	Size int64 // the quota, the overage cap, the extra amount and the credits together
+	Left int64 // Size, less the count in the ledger
+
+	// Funds is what the tenant's statements may draw in all: what was granted, less what was withdrawn or drawn before
+	// an import. It differs from the tenant's totals until the node has applied them.
+	Funds int64
+
+	IsCapped bool // the key's row has had an overage cap, so it draws no credits
 }
 
 // Period returns the period of the terms.

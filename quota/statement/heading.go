@@ -2,7 +2,8 @@
 //
 // The node that admits a request records what its count means, in a Heading (heading.go). A Sheet (sheet.go) has the
 // headings, sums and extra amounts of one month, and rows.go derives the rows of a bill from nothing else.
-// ownquota.go lets rows share a tenant's own quota. encoding.go stores a sheet, and index.go reads a few tenants of it.
+// ownquota.go lets rows share a tenant's own quota. credits.go says what rows draw of prepaid credits, and draws.go keeps
+// those amounts after a sheet has expired. encoding.go stores a sheet, and index.go reads a few tenants of it.
 // DESIGN.md gives the reasons.
 package statement
 
@@ -87,6 +88,7 @@ func (h *Heading) fields() protofields.Message {
 		13: &h.Note,
 		14: &h.Reset,
 		15: &h.OwnQuota,
+		16: &h.Credits,
 	}
 }
 

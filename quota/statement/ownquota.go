@@ -47,16 +47,18 @@ func shareOwnQuota(rows []Row) {
 }
 
 // shareInGroup lets the rows use the quota in the order in which they came under it, and gives the last row the rest.
-// They also share the overage cap, because the excess can fall on a row whose plan has no cap.
+// They also share the overage cap and the mark for credits, because the excess can fall on a row that has neither.
 func shareInGroup(group []*Row) {
 	if len(group) < 2 {
 		return
 	}
 	slices.SortStableFunc(group, func(a, b *Row) int { return cmp.Compare(a.sources.ownSince, b.sources.ownSince) })
 	var whole, overage int64
+	hasCredits := false
 	for _, r := range group {
 		whole = max(whole, r.sources.own)
 		overage = max(overage, r.Overage)
+		hasCredits = hasCredits || r.Credits
 	}
 	left := whole
 	for i, r := range group {
@@ -68,6 +70,7 @@ func shareInGroup(group []*Row) {
 		r.sources.own = whole
 		r.Quota = max(part, r.sources.unshared)
 		r.Overage = overage
+		r.Credits = hasCredits
 	}
 }
 

@@ -32,8 +32,10 @@ func (r *Row) BilledOverage() int64 {
 	if r.Overage == 0 {
 		return 0
 	}
-	return max(0, r.beyondQuota()-r.Extra)
+	return r.excess()
 }
+
+func (r *Row) excess() int64 { return max(0, r.beyondQuota()-r.Extra) }
 
 func (r *Row) beyondQuota() int64 { return max(0, r.Used-r.Quota) }
 
@@ -121,6 +123,7 @@ func summarize(headings []datedHeading) Row {
 		row.Overage = max(row.Overage, h.Overage)
 		row.Shadow = row.Shadow && h.Shadow
 		row.OwnQuota = row.OwnQuota || h.OwnQuota
+		row.Credits = row.Credits || h.Credits
 		row.sources.add(&h)
 	}
 	return row

@@ -1,7 +1,8 @@
 // Package archive keeps the statements of the months that the ledger has dropped, in one file for each month.
 //
 // Each node closes a month by itself. Peers compare the hashes of their files, and merge the files that differ. A file
-// is read only on demand. Read archive.go first. record.go has the format, and indexes.go reads a few tenants.
+// is read only on demand. Read archive.go first. record.go has the format, and indexes.go reads a few tenants. draws.go
+// keeps the credits that a month has drawn after its statements have expired.
 package archive
 
 import (
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/meshgw/meshgw/internal/loop"
@@ -49,8 +51,11 @@ type Archive struct {
 	writeMu sync.Mutex // held while a month is merged and written, or deleted
 	indexes indexes
 
+	changed     func() // see OnChange
+	hasNewDraws atomic.Bool
+
 	mu      sync.Mutex // guards the rest
-	hashes  map[billing.Month]uint64
+	stored  map[billing.Month]summary
 	unsaved map[billing.Month][]byte // the files of an archive without a directory, or of a restore onto a full disk
 }
 
@@ -60,7 +65,8 @@ func New(wallTime func() time.Time) *Archive {
 		wallTime: wallTime,
 		began:    time.Now(),
 		indexes:  indexes{wanted: make(chan struct{}, 1)},
-		hashes:   map[billing.Month]uint64{},
+		changed:  func() {},
+		stored:   map[billing.Month]summary{},
 		unsaved:  map[billing.Month][]byte{},
 	}
 }
@@ -89,7 +95,7 @@ func (a *Archive) Open(dir *datadir.Dir) error {
 		case err != nil:
 			dir.SetAsideUnrecovered(fileOf(month), err)
 		default: // a file is at least as new as the backup that it came from
-			a.hashes[month] = r.hash
+			a.stored[month] = r.summary()
 			delete(a.unsaved, month)
 		}
 	}
@@ -107,21 +113,16 @@ func (a *Archive) Open(dir *datadir.Dir) error {
 // Oldest returns the oldest month that the mesh keeps.
 func (a *Archive) Oldest() billing.Month { return billing.MonthAt(a.wallTime()) - KeptMonths }
 
-// Has reports whether a month has a file.
-func (a *Archive) Has(month billing.Month) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	_, ok := a.hashes[month]
-	return ok
-}
+// Has reports whether a month has a sheet.
+func (a *Archive) Has(month billing.Month) bool { return a.summaryOf(month).hasSheet }
 
-// Read returns the sheet of a month, or nil if the month has no file.
+// Read returns the sheet of a month, or nil if the month has none.
 func (a *Archive) Read(month billing.Month) (*statement.Sheet, error) {
 	if !a.Has(month) {
 		return nil, nil
 	}
 	r, err := a.read(month)
-	if err != nil {
+	if err != nil || !r.hasSheet() { // the month may have just expired
 		return nil, err
 	}
 	return r.sheet()
@@ -151,8 +152,12 @@ func (a *Archive) readFile(month billing.Month) (r record, err error) {
 
 // Add merges a sheet into the file of its month, and returns when that is on disk. It changes the sheet.
 func (a *Archive) Add(sheet *statement.Sheet) error {
+	defer a.announceChange()
 	a.writeMu.Lock()
 	defer a.writeMu.Unlock()
+	if s := a.summaryOf(sheet.Month); sheet.Month < a.Oldest() && !s.hasSheet && !s.draws.IsEmpty() {
+		return a.joinDraws(sheet.Month, sheet.Draws()) // other nodes may have known more of the month
+	}
 	own, err := a.Read(sheet.Month)
 	if err != nil {
 		return err
@@ -161,6 +166,9 @@ func (a *Archive) Add(sheet *statement.Sheet) error {
 		sheet.Merge(own)
 	}
 	r := newRecord(sheet)
+	if sheet.Month < a.Oldest() {
+		r = r.withDraws(r.draws.Join(a.summaryOf(sheet.Month).draws))
+	}
 	a.indexes.mu.Lock() // first, so that Run does not decode the sheet again
 	defer a.indexes.mu.Unlock()
 	if err := a.store(r); err != nil {
@@ -183,7 +191,11 @@ func (a *Archive) store(r record) error {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.hashes[r.month] = r.hash
+	next := r.summary()
+	if next.drawsHash != a.stored[r.month].drawsHash {
+		a.hasNewDraws.Store(true)
+	}
+	a.stored[r.month] = next
 	delete(a.unsaved, r.month)
 	if a.dir == nil {
 		a.unsaved[r.month] = file
@@ -193,44 +205,41 @@ func (a *Archive) store(r record) error {
 }
 
 func (a *Archive) hasSame(r record) bool {
+	own := a.summaryOf(r.month)
+	return own.hasSheet == r.hasSheet() && own.hash == r.hash && own.drawsHash == hashOfDraws(r.draws)
+}
+
+// summaryOf returns zero if the month has no file.
+func (a *Archive) summaryOf(month billing.Month) summary {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	hash, ok := a.hashes[r.month]
-	return ok && hash == r.hash
+	return a.stored[month]
 }
 
-// Expire deletes the files that are older than Oldest.
-func (a *Archive) Expire() {
-	if time.Since(a.began) < deleteAfter {
-		return
-	}
-	a.writeMu.Lock()
-	defer a.writeMu.Unlock()
-	for _, month := range a.months(0) {
-		if month >= a.Oldest() {
-			return
-		}
-		a.mu.Lock()
-		delete(a.hashes, month)
-		a.mu.Unlock()
-		a.dir.Remove(fileOf(month))
-		loop.Wake(a.indexes.wanted)
-	}
+// files returns the months with a file, in order.
+func (a *Archive) files() []billing.Month {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Sorted(maps.Keys(a.stored))
 }
 
-// months returns the months with a file, in order and beginning with oldest.
+// months returns the months with a sheet, in order and beginning with oldest.
 func (a *Archive) months(oldest billing.Month) []billing.Month {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(a.hashes)), func(m billing.Month) bool { return m < oldest })
+	return slices.DeleteFunc(a.files(), func(m billing.Month) bool { return m < oldest || !a.Has(m) })
 }
 
 // Digest implements gossip.State.
 func (a *Archive) Digest() []byte {
-	d := digest{oldest: a.Oldest()}
+	d := digest{oldest: a.Oldest(), hashes: map[billing.Month]uint64{}}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	d.hashes = a.hashes
+	for month, s := range a.stored {
+		if s.hasSheet && month >= d.oldest {
+			d.hashes[month] = s.hash
+		} else if !s.draws.IsEmpty() {
+			d.hashes[month] = s.drawsHash
+		}
+	}
 	return d.encode()
 }
 
@@ -240,12 +249,19 @@ func (a *Archive) Delta(theirDigest []byte) (data []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, month := range slices.Backward(a.months(max(theirs.oldest, a.Oldest()))) {
-		if len(data) >= gossipPart || a.hasSame(record{month: month, hash: theirs.hashes[month]}) {
-			continue
-		}
-		if r, err := a.read(month); err == nil { // reports and backups name a file that cannot be read
-			data = r.append(data)
+	oldest := max(theirs.oldest, a.Oldest())
+	for _, month := range slices.Backward(a.files()) {
+		own := a.summaryOf(month)
+		sendsSheet := own.hasSheet && month >= oldest
+		switch {
+		case len(data) >= gossipPart:
+			return data, nil
+		case sendsSheet && own.hash != theirs.hashes[month]:
+			if r, err := a.read(month); err == nil { // reports and backups name a file that cannot be read
+				data = r.append(data)
+			}
+		case !sendsSheet && !own.draws.IsEmpty() && own.drawsHash != theirs.hashes[month]:
+			data = new(expiredRecord(month, own.draws)).append(data)
 		}
 	}
 	return data, nil
@@ -265,28 +281,33 @@ func (a *Archive) merge(data []byte, oldest billing.Month) error {
 	if err != nil {
 		return err
 	}
+	defer a.announceChange()
 	for _, r := range records {
-		if r.month < oldest || a.hasSame(r) {
-			continue
-		}
-		if err := a.mergeRecord(r); err != nil {
+		if err := a.mergeRecord(r, r.month >= oldest); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (a *Archive) mergeRecord(r record) error {
+// mergeRecord prefers a sheet to an expired record while the month is kept.
+func (a *Archive) mergeRecord(r record, isKept bool) error {
+	a.writeMu.Lock()
+	defer a.writeMu.Unlock()
+	switch {
+	case a.hasSame(r), isKept && !r.hasSheet() && a.Has(r.month):
+		return nil
+	case !isKept || !r.hasSheet():
+		return a.joinDraws(r.month, r.draws)
+	}
 	sheet, err := r.sheet()
 	if err != nil {
 		return err
 	}
-	a.writeMu.Lock()
-	defer a.writeMu.Unlock()
 	// A file that has been damaged since the start is replaced by the peer's.
 	if own, _ := a.Read(r.month); own != nil {
 		sheet.Merge(own)
-		r = newRecord(sheet)
+		return a.store(newRecord(sheet))
 	}
-	return a.store(r)
+	return a.store(r.withDraws(sheet.Draws()))
 }

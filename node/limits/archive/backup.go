@@ -14,7 +14,7 @@ import (
 func (a *Archive) OpenSnapshot() (saved.Stream, error) {
 	stream := saved.Stream{File: restoredFile}
 	var buffer []byte
-	for _, month := range a.months(0) {
+	for _, month := range a.files() {
 		part, err := a.openMonth(month, &stream)
 		if err == nil {
 			buffer = slices.Grow(buffer[:0], int(part.Size()))[:part.Size()]

@@ -34,9 +34,7 @@ func indexName(month billing.Month, hash uint64) string {
 
 // indexOf returns the name of the index that matches a month's file.
 func (a *Archive) indexOf(month billing.Month) string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return indexName(month, a.hashes[month])
+	return indexName(month, a.summaryOf(month).hash)
 }
 
 // Select returns the sheet of a selection, for a month that has a file. Its cost does not depend on the number of

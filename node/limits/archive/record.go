@@ -31,15 +31,54 @@ var errMalformed = fmt.Errorf("closed month: %w", crdt.ErrMalformed)
 type record struct {
 	month    billing.Month
 	hash     uint64 // of the sheet, because two releases may compress it differently
-	packed   []byte
+	packed   []byte // empty if the month has expired
 	checksum uint64 // of the other fields, so that a start need not unpack the files
+	draws    statement.Draws
 }
 
-func (r *record) fields() protofields.Message {
-	return protofields.Message{1: (*int)(&r.month), 2: &r.hash, 3: &r.packed, 4: &r.checksum}
+// fields has all fields but the draws, which are encoded in draws.
+func (r *record) fields(draws *[]byte) protofields.Message {
+	return protofields.Message{1: (*int)(&r.month), 2: &r.hash, 3: &r.packed, 4: &r.checksum, 5: draws}
 }
 
-func (r *record) sum() uint64 { return xxhash.Sum64(r.packed) ^ r.hash ^ uint64(r.month) }
+func (r *record) sum() uint64 {
+	return xxhash.Sum64(r.packed) ^ r.hash ^ uint64(r.month) ^ hashOfDraws(r.draws)
+}
+
+// hashOfDraws returns zero if there are no draws, so such a month has the checksum that release 0.10.0 expects.
+func hashOfDraws(draws statement.Draws) uint64 {
+	if draws.IsEmpty() {
+		return 0
+	}
+	return xxhash.Sum64(draws.Encode())
+}
+
+func (r *record) hasSheet() bool { return len(r.packed) > 0 }
+
+// withDraws returns a copy of r that has other draws.
+func (r *record) withDraws(draws statement.Draws) record {
+	next := *r
+	next.draws = draws
+	next.checksum = next.sum()
+	return next
+}
+
+// expiredRecord returns what remains of a month without its sheet.
+func expiredRecord(month billing.Month, draws statement.Draws) record {
+	return (&record{month: month}).withDraws(draws)
+}
+
+// A summary is the part of a record that stays in memory.
+type summary struct {
+	hasSheet  bool
+	hash      uint64
+	draws     statement.Draws
+	drawsHash uint64
+}
+
+func (r *record) summary() summary {
+	return summary{r.hasSheet(), r.hash, r.draws, hashOfDraws(r.draws)}
+}
 
 func newRecord(sheet *statement.Sheet) record {
 	plain := sheet.Encode()
@@ -48,12 +87,12 @@ func newRecord(sheet *statement.Sheet) record {
 	_, _ = w.Write(plain)
 	_ = w.Close()
 	r := record{month: sheet.Month, hash: xxhash.Sum64(plain), packed: packed.Bytes()}
-	r.checksum = r.sum()
-	return r
+	return r.withDraws(sheet.Draws())
 }
 
 func (r *record) append(data []byte) []byte {
-	return protowire.AppendBytes(protowire.AppendTag(data, fieldRecord, protowire.BytesType), r.fields().Append(nil, 0))
+	content := r.fields(new(r.draws.Encode())).Append(nil, 0)
+	return protowire.AppendBytes(protowire.AppendTag(data, fieldRecord, protowire.BytesType), content)
 }
 
 func (r *record) sheet() (*statement.Sheet, error) {
@@ -76,8 +115,15 @@ func readRecords(data []byte) (records []record, err error) {
 			continue
 		}
 		var r record
-		if r.fields().Read(f.Bytes, 0) != nil || r.checksum != r.sum() {
+		var draws []byte
+		if err = r.fields(&draws).Read(f.Bytes, 0); err == nil {
+			r.draws, err = statement.ReadDraws(draws)
+		}
+		if err != nil || r.checksum != r.sum() {
 			return nil, fmt.Errorf("%w: the checksum of %s is wrong", errMalformed, r.month)
+		}
+		if !r.hasSheet() && r.draws.IsEmpty() {
+			return nil, errMalformed
 		}
 		records = append(records, r)
 	}
@@ -96,8 +142,9 @@ func readOnlyRecord(month billing.Month, file []byte) (record, error) {
 	return records[0], nil
 }
 
-// A digest has the oldest month that a replica accepts, followed by each month from then on with its hash. All are
-// little-endian numbers of 8 bytes. A replica without such months has an empty digest, whatever its clock says.
+// A digest has the oldest month whose sheet a replica accepts, followed by each month with its hash. That is the hash of
+// the sheet, or the hash of the draws if the month is older or has no sheet. All are little-endian numbers of 8 bytes. A
+// replica without months has an empty digest, whatever its clock says.
 type digest struct {
 	oldest billing.Month
 	hashes map[billing.Month]uint64
@@ -108,10 +155,8 @@ const numberSize = 8
 func (d *digest) encode() []byte {
 	data := binary.LittleEndian.AppendUint64(nil, uint64(d.oldest))
 	for _, month := range slices.Sorted(maps.Keys(d.hashes)) {
-		if month >= d.oldest {
-			data = binary.LittleEndian.AppendUint64(data, uint64(month))
-			data = binary.LittleEndian.AppendUint64(data, d.hashes[month])
-		}
+		data = binary.LittleEndian.AppendUint64(data, uint64(month))
+		data = binary.LittleEndian.AppendUint64(data, d.hashes[month])
 	}
 	if len(data) == numberSize {
 		return []byte{}

@@ -2,7 +2,8 @@
 //
 // Read books.go first. tally.go collects the counts of requests, and loop.go seals them once a second. exchange.go
 // replicates the ledger, and disk.go saves it. report.go reads it. extra.go has the extra amounts of keys, and
-// ownquotas.go has the own quotas of tenants.
+// ownquotas.go has the own quotas of tenants. credits.go adds up what tenants have drawn of their prepaid credits, and
+// allowances.go gives the limiter the rest.
 //
 // headings.go records what the counts mean, and nameless.go names the counts that have no heading. sheets.go collects
 // both for package statement, and selection.go does so for a few tenants. closing.go moves a month to the archive, and
@@ -38,6 +39,8 @@ type Books struct {
 	disk     disk
 	headings *Headings
 	archive  *archive.Archive
+
+	allowances allowances
 
 	isActive atomic.Bool // this process may count, so it sends heartbeats
 
@@ -79,6 +82,8 @@ func New(wallTime func() time.Time) *Books {
 	b.initDisk()
 	b.extras.init()
 	b.own.init()
+	b.allowances.init()
+	b.archive.OnChange(b.renewAllCredits)
 	b.expire(wallTime(), 0)
 	return b
 }
@@ -129,6 +134,7 @@ func (b *Books) changeLocked(edit func(ledger.Now)) (hasNewHeadings bool) {
 	b.followSums(now)
 	b.followExtras(now)
 	b.followShares(*b.own.amounts.Load())
+	b.followCredits(now.Wall)
 	b.logUsedUp(now)
 	hasNewHeadings = b.hasNewHeadings
 	b.hasNewHeadings = false
@@ -184,6 +190,7 @@ func (b *Books) NoteReset(k quota.Key, id int64) {
 		b.resets[k] = id
 		month := MonthOf(k, now.Wall)
 		b.reviewExtras(month, uint64(k))
+		b.reviewCredits(month, uint64(k))
 		b.reviewShares(b.accountOf(month, k), 0)
 	})
 }

@@ -51,7 +51,7 @@ func (b *Books) expire(now time.Time, closedBefore billing.Month) {
 
 // closeMonths writes the months that the ledger has to drop to the archive, and then drops them.
 func (b *Books) closeMonths(mesh Mesh) error {
-	b.archive.Expire()
+	expiryErr := b.archive.Expire()
 	b.mu.Lock()
 	now := b.wallTime()
 	ended := slices.DeleteFunc(b.openMonths(), func(m billing.Month) bool { return m >= billing.MonthAt(now)-1 })
@@ -71,9 +71,10 @@ func (b *Books) closeMonths(mesh Mesh) error {
 			}
 		}
 		b.change(func(ledger.Now) { b.expire(now, month+1) })
+		b.renewAllCredits()
 		b.disk.renewSnapshot()
 	}
-	return nil
+	return expiryErr
 }
 
 // AddNotes records that an operator has accepted a loss in a month, and returns when that is on disk. For a closed month,

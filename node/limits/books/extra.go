@@ -50,9 +50,21 @@ func (b *Books) SetExtra(k quota.Key, terms billing.Terms, amount int64) error {
 	})
 }
 
-// BurstOf returns how much a key may use of a monthly limit with a burst, given its own quota, its extra amount and what
-// other keys have used of them. The result is at least 1, so see HasNothingLeft.
-func (b *Books) BurstOf(k quota.Key, burst float64) float64 { return b.sizeOf(k, burst).burst }
+// BurstOf returns how much a key may use of a monthly limit with a burst, given its own quota, its extra amount, what
+// other keys have used of them, and its credits. Both amounts may be zero.
+func (b *Books) BurstOf(k quota.Key, burst float64) float64 {
+	if _, c := b.allowances.of(k); c.size > 0 {
+		return float64(c.size)
+	}
+	return b.sizeOf(k, burst).burst
+}
+
+// HasNothingLeft reports whether a key may use nothing of a monthly limit, whatever its count. Its quota is then zero, or
+// the other rows of its group have used all of it.
+func (b *Books) HasNothingLeft(k quota.Key, l *quota.Limit) bool {
+	mayBeEmpty := l.IsEmpty || (*b.own.shares.Load())[k].UsedElsewhere > 0
+	return mayBeEmpty && b.BurstOf(k, l.Size()) == 0
+}
 
 func (b *Books) sizeOf(k quota.Key, burst float64) size {
 	own, isOwn := (*b.own.amounts.Load())[k]
@@ -61,14 +73,17 @@ func (b *Books) sizeOf(k quota.Key, burst float64) size {
 	}
 	share := b.shareInForce(k)
 	whole := own.Burst + share.Extra
-	left := max(1, whole-share.UsedElsewhere)
+	left := max(0, whole-share.UsedElsewhere)
 	return size{burst: float64(left), usedElsewhere: float64(whole - left)}
 }
 
 // LimitOf implements quota.Ledger.
 func (b *Books) LimitOf(k quota.Key, l *quota.Limit) *quota.Limit {
-	s := b.sizeOf(k, l.Burst)
-	if s == (size{l.Burst, l.UsedElsewhere}) {
+	if p, c := b.allowances.of(k); c.size > 0 {
+		return p.limitOf(l, float64(c.size))
+	}
+	s := b.sizeOf(k, l.Size())
+	if s == (size{l.Size(), l.UsedElsewhere}) {
 		return l
 	}
 	return b.resize(resizing{l, s})
@@ -90,7 +105,8 @@ func (b *Books) resize(r resizing) *quota.Limit {
 	}
 	if e.copies[r] == nil {
 		resized = new(*r.limit)
-		resized.Burst = r.burst
+		resized.Burst = max(1, r.burst)
+		resized.IsEmpty = r.burst == 0
 		resized.UsedElsewhere = r.usedElsewhere
 		e.copies[r] = resized
 	}
@@ -127,6 +143,7 @@ func (b *Books) followExtras(now ledger.Now) {
 		}
 		b.extras.outdated[id] = e.Month
 		b.reviewShares(id, 0)
+		b.reviewCredits(e.Month, id)
 		if !b.isNamed(e.Month, id) {
 			b.noteNameless(e.Month, ledger.Slot{Key: id}, now)
 		}

@@ -169,18 +169,24 @@ type monthIndex struct {
 type namedKey struct {
 	entry   string // the heading that this node has last used, or one with a higher quota that it has learned since
 	account uint64
-	quota   int64 // of that heading; zero for a note
+	quota   int64  // of that heading; zero for a note
+	limit   uint64 // the hash of the name
+}
+
+func nameKey(entry string, h *statement.Heading) namedKey {
+	return namedKey{entry: entry, account: statement.Account(&h.Terms), quota: h.Quota, limit: xxhash.Sum64String(h.Limit)}
 }
 
 // writeHeading adds a heading unless it exists, its month is closed, or there is no room. It sets the Reset of a
-// heading whose terms are in force. Only such a heading can be marked as an own quota, because the requests of a
-// reconstructed heading may have been admitted with a whole quota for each plan. The caller holds mu.
+// heading whose terms are in force. Only such a heading can be marked as an own quota or for credits, because the
+// requests of a reconstructed heading may have been admitted under a larger quota. The caller holds mu.
 func (b *Books) writeHeading(now time.Time, heading *statement.Heading) {
 	isInForce := heading.Note == "" && !heading.Reconstructed
 	if isInForce {
 		heading.Reset = b.resets[quota.Key(heading.Key)]
 	}
 	heading.OwnQuota = heading.OwnQuota && isInForce && b.own.isMarked
+	heading.Credits = heading.Credits && isInForce
 	h := b.headings
 	value := heading.Encode()
 	entry := entryOf(heading.Key, value)
@@ -202,7 +208,7 @@ func (b *Books) writeHeading(now time.Time, heading *statement.Heading) {
 func (b *Books) useHeading(entry string, h *statement.Heading) {
 	byKey := b.index[h.Period().Month].byKey
 	last := byKey[h.Key]
-	byKey[h.Key] = namedKey{entry: entry, account: statement.Account(&h.Terms), quota: h.Quota}
+	byKey[h.Key] = nameKey(entry, h)
 	if h.Quota < last.quota {
 		used, _ := b.ledger.Sum(b.SlotOf(quota.Key(h.Key)))
 		b.logReached(h.Key, byKey[h.Key], progress{used, last.quota}, used)
@@ -235,12 +241,13 @@ func (b *Books) indexHeading(entry string, h *statement.Heading) {
 	account := statement.Account(&h.Terms)
 	// Files and peers give the headings in any order. A threshold of the highest quota is never reached too early.
 	if last := x.byKey[h.Key]; last.quota == 0 || (!h.Reconstructed && h.Quota > last.quota) {
-		x.byKey[h.Key] = namedKey{entry: entry, account: account, quota: h.Quota}
+		x.byKey[h.Key] = nameKey(entry, h)
 	}
 	if h.Note == "" {
 		x.tenantOf[account] = tenant
 		b.reviewExtras(month, h.Key)
 		b.reviewShares(account, 0)
+		b.reviewCredits(month, account)
 	}
 }
 

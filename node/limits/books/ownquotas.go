@@ -97,16 +97,6 @@ func (b *Books) SetOwnAmounts(byKey map[quota.Key]OwnAmounts) {
 	b.own.amounts.Store(&byKey)
 }
 
-// HasNothingLeft reports whether the other rows of a key's group have used all that the key could use.
-func (b *Books) HasNothingLeft(k quota.Key) bool {
-	share := (*b.own.shares.Load())[k]
-	if share.UsedElsewhere == 0 {
-		return false
-	}
-	own, ok := (*b.own.amounts.Load())[k]
-	return ok && share.UsedElsewhere >= own.Burst+share.Extra
-}
-
 // shareInForce returns the extra amount of any key, with what the other rows of its group have used.
 func (b *Books) shareInForce(k quota.Key) statement.Share {
 	if share, ok := (*b.own.shares.Load())[k]; ok {

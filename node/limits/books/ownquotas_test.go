@@ -30,7 +30,7 @@ func TestAKeyMayUseWhatOtherPlansHaveLeftOfAnOwnQuota(t *testing.T) {
 		t.Helper()
 		l := b.LimitOf(acme^1, calls)
 		got := int64(l.Burst)
-		if b.HasNothingLeft(acme ^ 1) {
+		if b.HasNothingLeft(acme^1, calls) {
 			got = 0
 		}
 		if shown, _ := l.Quota(); got != left || shown != whole {

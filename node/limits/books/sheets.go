@@ -138,6 +138,7 @@ func (b *Books) followSums(now ledger.Now) {
 		}
 		b.reviewExtras(month, slot.Key)
 		b.reviewSharesAfterUse(month, slot)
+		b.reviewCreditsAfterUse(month, slot)
 		b.logThresholds(month, slot, before)
 	}
 }

@@ -137,6 +137,20 @@ func (t *tally) hasNewTerms(k quota.Key) bool {
 	return slices.ContainsFunc(s.newTerms, func(h datedHeading) bool { return h.Key == uint64(k) })
 }
 
+// hasNewTermsOf reports whether the next seal writes a heading for a tenant.
+func (t *tally) hasNewTermsOf(tenant string) bool {
+	for i := range t {
+		s := &t[i]
+		s.mu.Lock()
+		hasSome := slices.ContainsFunc(s.newTerms, func(h datedHeading) bool { return h.Tenant == tenant })
+		s.mu.Unlock()
+		if hasSome {
+			return true
+		}
+	}
+	return false
+}
+
 // takeTerms returns the headings for the terms that are new since the last call.
 func (t *tally) takeTerms() (headings []datedHeading) {
 	for i := range t {

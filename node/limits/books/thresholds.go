@@ -78,6 +78,10 @@ func (b *Books) logUsedUp(now ledger.Now) {
 		used, _ := b.ledger.Sum(b.SlotOf(k))
 		share := b.shareForThresholds(k, named)
 		p := progress{used + share.UsedElsewhere, named.quota + share.Extra}
+		if _, c := b.allowances.of(k); named.quota == 0 && (c.size > 0 || share.Extra == 0) {
+			b.logNoCredits(k, named, progress{used, c.size})
+			continue
+		}
 		if b.isAnnounced(k, p.quota) {
 			continue
 		}
@@ -87,6 +91,19 @@ func (b *Books) logUsedUp(now ledger.Now) {
 				b.logThreshold(named, percent, p, true)
 			}
 		}
+	}
+}
+
+// logNoCredits logs all thresholds of a key whose quota is zero, because its use reaches none. It logs them again only
+// after the allowance, which is the quota of p, has grown. The caller holds mu.
+func (b *Books) logNoCredits(k quota.Key, named namedKey, p progress) {
+	announced, isAnnounced := b.announced[b.SlotOf(k)]
+	b.announced[b.SlotOf(k)] = p.quota
+	if isAnnounced && p.quota <= announced {
+		return
+	}
+	for _, percent := range thresholds {
+		b.logThreshold(named, percent, p, true)
 	}
 }
 
