@@ -370,6 +370,16 @@ func authentication() []*entry {
 		Stranger:    func(r *request) { r.with("x-api-key", "wrong") },
 		Effect:      authenticates(""),
 	}, {
+		Name:        "scoped-key",
+		Route:       `{auth: [{api_key: {scopes: [orders]}}], plans: [pro]}`,
+		Credentials: func(_ *probe, r *request) { r.with("x-api-key", "stored-orders-key-"+r.user) },
+		NeedsTenant: true,
+		Stranger:    func(r *request) { r.with("x-api-key", "stored-reports-key-"+r.user) },
+		Effect: func(p *probe) {
+			p.admitted(p.get("private"))
+			p.rejected(p.send(p.stranger(p.focus, "private")), http.StatusForbidden)
+		},
+	}, {
 		Name:        "basic",
 		Route:       `auth: [{basic: {file: "$PASSWORDS"}}]`,
 		Credentials: func(_ *probe, r *request) { (&http.Request{Header: r.header}).SetBasicAuth(r.user, password) },

@@ -140,12 +140,20 @@ func (m *mesh) chooseLimits() {
 	}
 }
 
-// storeTenants gives each user a stored tenant with the plan pro.
+// storeTenants gives each user a stored tenant with the plan pro. It has a key without scopes, and, if the release knows
+// scopes, a key for orders and a key for reports.
 func (m *mesh) storeTenants() {
+	const scopedRoute = `{"routes": [{"name": "a", "auth": [{"api_key": {"scopes": ["a"]}}], "plans": ["pro"], "respond": {"status": 200}}]}`
+	knowsScopes := m.nodes[0].Admin.Validate(m.t.Context(), []byte(scopedRoute)) == nil
+	hash := func(key string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(key))) }
 	var batch api.TenantBatch
 	for _, user := range users() {
-		key := api.TenantKeyRecord{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("stored-key-"+user)))}
-		tenant := api.TenantRecord{Name: "stored-" + user, Plan: "pro", Keys: []api.TenantKeyRecord{key}}
+		tenant := api.TenantRecord{Name: "stored-" + user, Plan: "pro", Keys: []api.TenantKeyRecord{{SHA256: hash("stored-key-" + user)}}}
+		if knowsScopes {
+			for _, scope := range []string{"orders", "reports"} {
+				tenant.Keys = append(tenant.Keys, api.TenantKeyRecord{SHA256: hash("stored-" + scope + "-key-" + user), Scopes: &[]string{scope}})
+			}
+		}
 		tenant.Cell, tenant.Regions = placementOf(user)
 		batch.Tenants = append(batch.Tenants, tenant)
 	}
