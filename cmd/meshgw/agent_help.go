@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 )
 
 // flagGroup is a section in the help of agent. A name that ends with * selects all flags with that beginning.
@@ -39,32 +41,25 @@ func agentFlagGroups() []flagGroup {
 // groupFlagsInHelp makes the help of cmd list its flags by subject.
 func groupFlagsInHelp(cmd *cobra.Command) {
 	cmd.Flags().SortFlags = false
-	cmd.SetUsageFunc(func(cmd *cobra.Command) error {
-		w := cmd.OutOrStderr()
-		printf(w, "Usage:\n  %s\n\nExamples:\n%s\n", cmd.UseLine(), multiline(cmd.Example))
-		var rest []*pflag.Flag
-		cmd.Flags().VisitAll(func(f *pflag.Flag) { rest = append(rest, f) })
+	cli.GroupFlags(cmd, func(_ *cobra.Command, rest []*pflag.Flag) (sections []cli.FlagSection) {
 		for _, group := range agentFlagGroups() {
-			section := group.pick(rest)
-			rest = slices.DeleteFunc(rest, func(f *pflag.Flag) bool { return section.Lookup(f.Name) != nil })
-			if section.HasAvailableFlags() {
-				printf(w, "\n%s:\n%s", group.title, multiline(section.FlagUsages()))
-			}
+			picked := group.pick(rest)
+			rest = slices.DeleteFunc(rest, func(f *pflag.Flag) bool { return slices.Contains(picked, f) })
+			sections = append(sections, cli.FlagSection{Title: group.title, Flags: picked})
 		}
-		return nil
+		return sections
 	})
 }
 
 // pick returns the flags that the group selects, in the order of its names.
-func (g flagGroup) pick(flags []*pflag.Flag) *pflag.FlagSet {
-	section := new(pflag.FlagSet)
+func (g flagGroup) pick(flags []*pflag.Flag) (picked []*pflag.Flag) {
 	for _, name := range g.names {
 		prefix, isPrefix := strings.CutSuffix(name, "*")
 		for _, f := range flags {
 			if f.Name == name || (isPrefix && strings.HasPrefix(f.Name, prefix)) {
-				section.AddFlag(f)
+				picked = append(picked, f)
 			}
 		}
 	}
-	return section
+	return picked
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/internal/pemfile"
 	"github.com/meshgw/meshgw/internal/text/textfile"
@@ -23,6 +25,8 @@ import (
 
 // clientFlags has the flags with which all commands connect to a node.
 type clientFlags struct {
+	command *cobra.Command
+
 	admin string
 	token string
 
@@ -33,11 +37,11 @@ type clientFlags struct {
 
 // addClientFlags adds the flags for the connection to a node.
 func addClientFlags(cmd *cobra.Command) *clientFlags {
-	var t clientFlags
+	t := clientFlags{command: cmd}
 	cmd.Flags().StringVar(&t.admin, "admin", "",
-		"admin address of the node to connect to; or set MESHGW_ADMIN (default "+api.DefaultURL+")")
+		"admin `ADDRESS` of the node to connect to; or set MESHGW_ADMIN (default "+api.DefaultURL+")")
 	cmd.Flags().StringVar(&t.token, "token", "",
-		"bearer token; prefer MESHGW_TOKEN or MESHGW_TOKEN_COMMAND, because other users can see command lines (default: the admin.token file of a node on this machine)")
+		"bearer `TOKEN`; prefer MESHGW_TOKEN or MESHGW_TOKEN_COMMAND, because other users can see command lines (default: the admin.token file of a node on this machine)")
 	cmd.Flags().StringVar(&t.ca, "ca", "",
 		"PEM `FILE` with the CA that verifies an HTTPS admin address; or set MESHGW_CA (default: the system's CAs)")
 	cmd.Flags().StringVar(&t.cert, "cert", "",
@@ -97,6 +101,11 @@ func (t *clientFlags) tls() (*tls.Config, error) {
 	if ca == "" && cert == "" && key == "" {
 		return nil, nil // the system's CAs, and no certificate
 	}
+	if (cert == "") != (key == "") {
+		return nil, cli.Usage(errors.New(
+			"--cert and --key (or MESHGW_CERT and MESHGW_KEY) are the files of a client certificate for the admin API, " +
+				"and each needs the other" + t.otherKeyHint()))
+	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if ca != "" {
 		var err error
@@ -104,14 +113,32 @@ func (t *clientFlags) tls() (*tls.Config, error) {
 			return nil, fmt.Errorf("read CA: %w", err)
 		}
 	}
-	if cert != "" || key != "" {
+	if cert != "" {
 		pair, err := pemfile.Pair(cert, key, files.ReadSmall)
 		if err != nil {
-			return nil, fmt.Errorf("read client certificate: %w", err)
+			return nil, fmt.Errorf("read client certificate: %w%s", err, t.otherKeyHint())
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}
 	return config, nil
+}
+
+// otherKeyHint returns the end of an error for a user who took --key for the key that the command is about, or "".
+func (t *clientFlags) otherKeyHint() string {
+	if t.key == "" {
+		return ""
+	}
+	switch flags := t.command.Flags(); {
+	case flags.Lookup("sha256") != nil:
+		return ".\nTo add an existing API key, give its hash with --sha256. Without that flag, the command creates a key"
+	case flags.Lookup("private-key") != nil:
+		return ".\nGive the key of the imported certificate with --private-key"
+	case strings.HasPrefix(t.command.CommandPath(), "meshgw tenant "):
+		return ".\nTo manage the API keys of a tenant, see 'meshgw tenant key --help'"
+	case strings.HasPrefix(t.command.CommandPath(), "meshgw keys "):
+		return ".\nA gossip key is an argument, not a flag"
+	}
+	return ".\nGive an admin token with MESHGW_TOKEN or --token"
 }
 
 // withClient makes do the action of cmd. do gets a client for the node that the flags name.

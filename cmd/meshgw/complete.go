@@ -76,11 +76,12 @@ func (source nameSource) complete(
 ) ([]cobra.Completion, cobra.ShellCompDirective) {
 	flag := func(name string) string { return cmd.Flag(name).Value.String() }
 	flags := &clientFlags{
-		admin: flag("admin"),
-		token: flag("token"),
-		ca:    flag("ca"),
-		cert:  flag("cert"),
-		key:   flag("key"),
+		command: cmd,
+		admin:   flag("admin"),
+		token:   flag("token"),
+		ca:      flag("ca"),
+		cert:    flag("cert"),
+		key:     flag("key"),
 	}
 	client, err := flags.client()
 	if err != nil {

@@ -135,13 +135,16 @@ or the node could not be reached.`,
 	addSection(root, "Manage keys, certificates and secrets",
 		keygenCommand(), keysCommand(), certCommand(), secretCommand(), tokenCommand())
 	addNameCompletion(root)
+	addGuesses(root)
 	if man := manCommand(); man != nil {
 		root.AddCommand(man)
 	}
-	return cli.Program(root,
+	cli.Program(root,
 		cli.Protocol{Name: "serf", Version: int(serf.ProtocolVersionMax)},
 		cli.Protocol{Name: "memberlist", Version: int(memberlist.ProtocolVersionMax)},
 		cli.Protocol{Name: "admin", Prefix: "v", Version: 1})
+	cli.GroupFlags(root, connectionFlagsApart)
+	return root
 }
 
 // addSection adds commands to root, and lists them under a heading in its help.

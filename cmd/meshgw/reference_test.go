@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/test/docpage"
 	"github.com/meshgw/meshgw/test/repo"
 )
@@ -45,15 +47,15 @@ func commandSections() string {
 		}
 	}
 	visit(rootCommand())
-	var common cobra.Command
-	addClientFlags(&common)
 	var b strings.Builder
 	b.WriteString("## Connection flags\n\nAll commands that connect to a node have these flags.\n")
-	writeFlags(&b, common.Flags(), nil)
+	writeTable(&b, connectionFlags())
+	b.WriteString("\n## Common flags\n\nThe section of a command says which of these flags the command has.\n")
+	writeTable(&b, commonFlags())
 	b.WriteString("\n## Commands that connect to a node\n")
 	for _, cmd := range online {
 		writeCommand(&b, cmd)
-		writeFlags(&b, cmd.LocalFlags(), common.Flags())
+		writeFlags(&b, cmd)
 	}
 	b.WriteString("\n## Other commands\n")
 	for _, cmd := range offline {
@@ -62,7 +64,7 @@ func commandSections() string {
 			b.WriteString("\nIts flags are the [node settings](../settings.md).\n")
 			continue
 		}
-		writeFlags(&b, cmd.LocalFlags(), nil)
+		writeFlags(&b, cmd)
 	}
 	b.WriteString("\n### `meshgw completion`\n\n")
 	b.WriteString("`meshgw completion SHELL`\n\nPrint a script that completes commands in bash, zsh, fish or powershell.\n")
@@ -79,35 +81,54 @@ func writeCommand(b *strings.Builder, cmd *cobra.Command) {
 	fmt.Fprintf(b, "%s.\n", cmd.Short)
 }
 
-// writeFlags writes a table of the flags, if there are any. It leaves out the flags in except, which may be nil.
-func writeFlags(b *strings.Builder, flags, except *pflag.FlagSet) {
-	var rows strings.Builder
-	flags.VisitAll(func(f *pflag.Flag) {
-		if f.Name == "help" || (except != nil && except.Lookup(f.Name) != nil) {
-			return
+// commonFlags returns the flags that many commands have, other than those of the connection.
+func commonFlags() []*pflag.Flag {
+	var cmd cobra.Command
+	addOutputFlag(&cmd, "text", "json")
+	addWaitFlags(&cmd, new(string), new(time.Duration), "have the change")
+	return []*pflag.Flag{cmd.Flag("output"), cmd.Flag("wait"), cmd.Flag("timeout")}
+}
+
+// writeFlags writes a table of the command's own flags, and names its common flags. A flag with other values or another
+// default than the common flag of its name, such as -o with CSV, is in the table.
+func writeFlags(b *strings.Builder, cmd *cobra.Command) {
+	var own []*pflag.Flag
+	var common []string
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		name, _ := cli.DescribeFlag(f)
+		isSame := func(other *pflag.Flag) bool { return flagRow(other) == flagRow(f) }
+		isAlike := func(other *pflag.Flag) bool {
+			otherName, _ := cli.DescribeFlag(other)
+			return otherName == name && other.DefValue == f.DefValue
 		}
-		name, usage := flagText(f)
-		fmt.Fprintf(&rows, "| %s | %s |\n", name, usage)
+		switch {
+		case f.Name == "help", slices.ContainsFunc(connectionFlags(), isSame):
+		case !slices.ContainsFunc(commonFlags(), isAlike):
+			own = append(own, f)
+		case f.Shorthand != "":
+			common = append(common, "`-"+f.Shorthand+"`")
+		default:
+			common = append(common, "`--"+f.Name+"`")
+		}
 	})
-	if rows.Len() > 0 {
-		b.WriteString("\n| Flag | Description |\n| --- | --- |\n" + rows.String())
+	if len(common) > 0 {
+		fmt.Fprintf(b, "\n[Common flags](#common-flags): %s\n", strings.Join(common, ", "))
+	}
+	writeTable(b, own)
+}
+
+func writeTable(b *strings.Builder, flags []*pflag.Flag) {
+	if len(flags) > 0 {
+		b.WriteString("\n| Flag | Description |\n| --- | --- |\n")
+	}
+	for _, f := range flags {
+		b.WriteString(flagRow(f))
 	}
 }
 
-// flagText returns a flag with its value, and its help with the default.
-func flagText(f *pflag.Flag) (name, usage string) {
-	value, usage := pflag.UnquoteUsage(f)
-	name = "--" + f.Name
-	if f.Shorthand != "" {
-		name = "-" + f.Shorthand + ", " + name
-	}
-	if value != "" {
-		name += " " + value
-	}
-	if !slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
-		usage += " (default " + f.DefValue + ")"
-	}
-	return "`" + cell(name) + "`", cell(usage)
+func flagRow(f *pflag.Flag) string {
+	name, text := cli.DescribeFlag(f)
+	return fmt.Sprintf("| `%s` | %s |\n", cell(name), cell(text))
 }
 
 func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }

@@ -2,9 +2,12 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -13,21 +16,21 @@ import (
 
 func explainCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "explain METHOD URL",
+		Use:   "explain [METHOD] URL",
 		Short: "Show which route matches a request, and why",
 		Long: `explain also lists routes that almost match. It exits with 1 if no route matches. With
 --mesh it queries all nodes, and also exits with 1 if their results differ or a node
-does not respond.
+does not respond. The default METHOD is GET.
 
 With --tenant it shows the tenant's upstream and regions, or why the route rejects the
 tenant. It exits with 1 if there is no such tenant. With --model it shows the upstreams
 of a language model, in the order in which a request tries them.`,
-		Example: `  meshgw routes explain GET http://api.example.com/v1/orders -H "x-beta: 1"
+		Example: `  meshgw routes explain http://api.example.com/v1/orders -H "x-beta: 1"
   meshgw routes explain GET http://api.example.com/v1/orders --mesh
   meshgw routes explain GET /v1/orders --client 192.0.2.7
   meshgw routes explain GET /v1/orders --tenant acme --mesh
   meshgw routes explain POST /v1/chat/completions --tenant acme --model large-1`,
-		Args: cobra.ExactArgs(2),
+		Args: explainArgs,
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	headers := cmd.Flags().StringArrayP("header", "H", nil, "request header, as `\"NAME: VALUE\"`; may be repeated")
@@ -37,6 +40,9 @@ of a language model, in the order in which a request tries them.`,
 	model := cmd.Flags().String("model", "", "`NAME` of the language model, for a route with by_model")
 	mesh := cmd.Flags().Bool("mesh", false, "query all nodes")
 	return withClient(cmd, func(client *api.Client, args []string) error {
+		if len(args) == 1 {
+			args = []string{http.MethodGet, args[0]}
+		}
 		q := api.ExplainRequest{
 			Method:  args[0],
 			URL:     args[1],
@@ -58,6 +64,14 @@ of a language model, in the order in which a request tries them.`,
 		})
 		return failIf(findsNothing(e), err)
 	})
+}
+
+// explainArgs accepts a URL with or without a method. A single word in capitals is a method that lacks its URL.
+func explainArgs(cmd *cobra.Command, args []string) error {
+	if len(args) == 1 && strings.TrimFunc(args[0], unicode.IsUpper) == "" {
+		return fmt.Errorf("expected a URL or a path, got only %q", args[0])
+	}
+	return cobra.RangeArgs(1, 2)(cmd, args)
 }
 
 func explainEverywhere(

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -32,13 +33,18 @@ A warning that a guard does not hold is an error, unless it is accepted in that 
 		if err != nil {
 			return err
 		}
-		problems := check(sources)
+		spec, problems := checkedSpec(sources)
+		hasFailed := problems.Err() != nil || (*strict && len(problems) > 0)
 		if output.value == "json" {
 			err = printJSON(cmd.OutOrStdout(), problems)
 		} else if len(problems) > 0 {
 			printf(cmd.OutOrStdout(), "%v\n", problems)
 		}
-		return failIf(problems.Err() != nil || (*strict && len(problems) > 0), err)
+		// Scripts take any output for a problem.
+		if !hasFailed && output.value == "text" && isTerminal(cmd.OutOrStdout()) {
+			printf(cmd.OutOrStdout(), "%s\n", validSummary(len(sources), spec))
+		}
+		return failIf(hasFailed, err)
 	}
 	return cmd
 }
@@ -46,15 +52,47 @@ A warning that a guard does not hold is an error, unless it is accepted in that 
 // check returns the syntax errors of route files or, if there are none, the result of the
 // validator.
 func check(files []routefile.Source) routetable.Problems {
+	_, problems := checkedSpec(files)
+	return problems
+}
+
+// checkedSpec is like check, but also returns the content of the files. It is nil after a syntax error.
+func checkedSpec(files []routefile.Source) (*routetable.Spec, routetable.Problems) {
 	f, err := decode(files)
 	if problems, ok := errors.AsType[routetable.Problems](err); ok {
-		return problems
+		return nil, problems
 	}
 	if err != nil {
-		return routetable.Problems{{Message: err.Error()}}
+		return nil, routetable.Problems{{Message: err.Error()}}
 	}
 	problems := append(routetable.Problems{}, f.Validate()...)
-	return append(problems, f.Locate(publicCookieDomains(f.Spec))...)
+	return f.Spec, append(problems, f.Locate(publicCookieDomains(f.Spec))...)
+}
+
+// validSummary says what validate has checked, such as "valid: 1 file with 2 routes, 1 upstream".
+func validSummary(files int, spec *routetable.Spec) string {
+	counted := func(n int, noun string) string {
+		if n != 1 {
+			noun += "s"
+		}
+		return fmt.Sprintf("%d %s", n, noun)
+	}
+	parts := []string{counted(len(spec.Routes), "route")}
+	for _, kind := range []struct {
+		count int
+		noun  string
+	}{
+		{len(spec.Upstreams), "upstream"},
+		{len(spec.Limits), "limit"},
+		{len(spec.Tenants), "tenant"},
+		{len(spec.Access), "access rule"},
+		{len(spec.Listeners), "listener"},
+	} {
+		if kind.count > 0 {
+			parts = append(parts, counted(kind.count, kind.noun))
+		}
+	}
+	return "valid: " + counted(files, "file") + " with " + strings.Join(parts, ", ")
 }
 
 // publicCookieDomains reports each cookie_domain that a node would reject as a public suffix.

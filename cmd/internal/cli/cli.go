@@ -1,5 +1,5 @@
-// Package cli provides the command-line behaviour that all five programs share: the version and
-// completion commands, the errors for unknown commands and flags, signal handling and exit codes.
+// Package cli provides the command-line behaviour that all five programs share: the help, the version and
+// completion commands, aliases, the errors for unknown commands and flags, signal handling and exit codes.
 package cli
 
 import (
@@ -58,6 +58,8 @@ func Program(root *cobra.Command, protocols ...Protocol) *cobra.Command {
 	root.SetFlagErrorFunc(unknownFlag)
 	addVersion(root, protocols)
 	addHelp(root)
+	addAliases(root)
+	GroupFlags(root, oneSection)
 	return root
 }
 
