@@ -50,7 +50,7 @@ func words() map[string][]any {
 // errorCodes are the codes that an error page can be for, as a pattern.
 const errorCodes = "bad_request|too_large|denied|unauthenticated|quota_exceeded|concurrency_exceeded|overloaded|" +
 	"no_healthy_upstream|circuit_open|pending_full|connect_failure|upstream_timeout|upstream_reset|redirect_loop|file_not_found|file_unreadable|login_failed|" +
-	"plan_not_allowed|tenant_suspended|no_upstream_for_tenant|scope_not_allowed|model_not_found|month_used_up"
+	"plan_not_allowed|tenant_suspended|no_upstream_for_tenant|scope_not_allowed|model_not_found|no_credits|month_used_up"
 
 // object is a JSON Schema or a part of it.
 type object = map[string]any

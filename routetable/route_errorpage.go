@@ -133,11 +133,11 @@ func compilePageHeaders(ops *HeaderOps) *HeaderEdit {
 // them.
 func errorPageKeywords() []string {
 	return []string{
-		"4xx", "5xx", "400", "401", "403", "408", "413", "421", "429", "502", "503", "504", "508",
+		"4xx", "5xx", "400", "401", "402", "403", "408", "413", "421", "429", "502", "503", "504", "508",
 		"bad_request", "too_large", "denied", "unauthenticated", "quota_exceeded", "concurrency_exceeded", "overloaded",
 		"no_healthy_upstream", "circuit_open", "pending_full", "connect_failure", "upstream_timeout", "upstream_reset",
 		"redirect_loop", "file_not_found", "file_unreadable", "login_failed", "plan_not_allowed", "tenant_suspended",
-		"no_upstream_for_tenant", "scope_not_allowed", "model_not_found", MonthUsedUp,
+		"no_upstream_for_tenant", "scope_not_allowed", "model_not_found", "no_credits", MonthUsedUp,
 	}
 }
 

@@ -32,7 +32,8 @@ func TenantCycle(t *routetable.CompiledTenant) billing.Cycle {
 // TermsOf returns the terms of a tenant, which may be nil, in a period. rate is the monthly rate that applies to it.
 func TermsOf(rate *routetable.CompiledLimit, t *routetable.CompiledTenant, p billing.Period) billing.Terms {
 	terms := billing.Terms{From: p.Start.Unix(), Until: p.End.Unix(), Shadow: rate.Shadow}
-	terms.Limit, _, _ = strings.Cut(rate.Name, "@")
+	terms.Limit = nameOf(rate)
+	_, terms.Credits = FundsOf(rate, t)
 	terms.Quota, terms.Overage, terms.OwnQuota = amountsOf(rate, t)
 	if rate.Spec != nil {
 		terms.Cost = rate.Spec.Cost
@@ -45,15 +46,24 @@ func TermsOf(rate *routetable.CompiledLimit, t *routetable.CompiledTenant, p bil
 	return terms
 }
 
+// nameOf returns the name that a rate's limit has in the route file.
+func nameOf(rate *routetable.CompiledLimit) string {
+	name, _, _ := strings.Cut(rate.Name, "@")
+	return name
+}
+
 // amountsOf returns the quota and the overage of a monthly rate for a tenant, which may be nil. isOwn says that the
 // quota is the tenant's own.
 func amountsOf(rate *routetable.CompiledLimit, t *routetable.CompiledTenant) (size, overage int64, isOwn bool) {
 	size = rate.Burst - rate.Overage
+	if rate.ZeroQuota {
+		size = 0
+	}
 	overage = rate.Overage
 	if t == nil || len(t.OwnQuotas) == 0 || !rate.CountsByTenantAlone() || rate.PerNode {
 		return size, overage, false
 	}
-	name, _, _ := strings.Cut(rate.Name, "@")
+	name := nameOf(rate)
 	for _, own := range t.OwnQuotas {
 		if own.Limit != name {
 			continue
@@ -83,6 +93,7 @@ func (l *Limit) AppendPolicy(b []byte, t *routetable.CompiledTenant) []byte {
 	}
 	own := *l.Quotas[0]
 	own.Burst = float64(l.BurstFor(t))
+	own.IsEmpty = false // Burst may be zero, because the engine never gets this copy
 	b = own.AppendPolicy(b)
 	for _, slots := range l.Quotas[1:] {
 		b = slots.AppendPolicy(append(b, ", "...))

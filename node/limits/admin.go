@@ -70,7 +70,7 @@ func (a Admin) All() []api.Limit {
 func describeLimit(r *routetable.CompiledLimit) api.Limit {
 	l := api.Limit{
 		Name:        r.Name,
-		Burst:       r.Burst,
+		Burst:       int64(RateOf(r).Size()),
 		Concurrency: r.Concurrency,
 		Scope:       "mesh",
 		Shadow:      r.Shadow,

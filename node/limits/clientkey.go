@@ -32,6 +32,7 @@ func RateOf(limit *routetable.CompiledLimit) *quota.Limit {
 		Local:    limit.PerNode,
 		Regional: limit.PerRegion,
 		Monthly:  limit.Per == routetable.Month,
+		IsEmpty:  limit.ZeroQuota,
 	}
 	if limit.N > 0 && !rate.Monthly {
 		rate.Rate = float64(limit.N) / limit.Per.Seconds()

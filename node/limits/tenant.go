@@ -95,6 +95,11 @@ func (l *Limiter) TenantUsage(table *routetable.Table, tenant *routetable.Compil
 			usage.Warnings = []string{"the monthly usage is incomplete: " + gap}
 		}
 	}
+	hasCredits := slices.ContainsFunc(usage.Limits, func(q api.TenantQuota) bool { return q.Credits.Totals != nil })
+	if gap := l.state.books.DrawsGap(); hasCredits && gap != "" {
+		usage.Incomplete = true
+		usage.Warnings = append(usage.Warnings, gap)
+	}
 	return usage
 }
 
@@ -144,6 +149,9 @@ func (l *Limiter) addQuota(
 		if billing.IsCounted(RateOf(own)) {
 			q.Overage = running.Overage // today's quota may not be the quota under which the requests were served
 			usage.monthlyKeys[limit.Name] = billedKey{key, terms}
+		}
+		if own.Credits {
+			l.addCredits(&q, own, tenant, billedKey{key, terms})
 		}
 	}
 	switch {

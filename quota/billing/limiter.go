@@ -20,6 +20,8 @@ type Limiter interface {
 	CountEstimate(l *quota.Limit, k quota.Key, amount int64)
 	// NoteUsedUp says that a request was rejected until the end of the period. The key must be billed.
 	NoteUsedUp(k quota.Key)
+	// Allowance returns what a monthly quota's key may use, with its extra amount and its credits.
+	Allowance(l *quota.Limit, k quota.Key) Allowance
 	// Note records the terms under which a key's request is admitted. It allocates only if they are new.
 	Note(k quota.Key, terms Terms)
 }

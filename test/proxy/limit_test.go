@@ -55,13 +55,14 @@ func (l *lone) Configure(all []*quota.Limit) {
 	l.engine.Configure(l.now(), all)
 }
 
-func (l *lone) Key(of *quota.Limit, subject []byte) quota.Key { return l.secret.Key(of, subject) }
-func (l *lone) Secret() *quota.Secret                         { return &l.secret }
-func (l *lone) WallTime() time.Time                           { return time.Now() }
-func (l *lone) Count(*quota.Limit, quota.Key, int64)          {}
-func (l *lone) CountEstimate(*quota.Limit, quota.Key, int64)  {}
-func (l *lone) NoteUsedUp(quota.Key)                          {}
-func (l *lone) Note(quota.Key, billing.Terms)                 {}
+func (l *lone) Key(of *quota.Limit, subject []byte) quota.Key           { return l.secret.Key(of, subject) }
+func (l *lone) Secret() *quota.Secret                                   { return &l.secret }
+func (l *lone) WallTime() time.Time                                     { return time.Now() }
+func (l *lone) Count(*quota.Limit, quota.Key, int64)                    {}
+func (l *lone) CountEstimate(*quota.Limit, quota.Key, int64)            {}
+func (l *lone) Allowance(*quota.Limit, quota.Key) (a billing.Allowance) { return a }
+func (l *lone) NoteUsedUp(quota.Key)                                    {}
+func (l *lone) Note(quota.Key, billing.Terms)                           {}
 
 func (l *lone) Name(k quota.Key, subject string) {
 	l.mu.Lock()

@@ -28,9 +28,9 @@ func (c *call) couldBoundOutput(l *live.Limit) bool {
 	return l.Cost.RequireMaxTokens && !isBounded && !c.isFree()
 }
 
-// estimate returns what must be left of a limit for the call. A guess is at most the burst, or the call would never be
+// estimate returns what must be left of a limit for the call. A guess is at most mostGuessed, or the call would never be
 // admitted. A bound that the client has chosen is not lowered, because the call could then exceed the budget.
-func (c *call) estimate(l *live.Limit) int64 {
+func (c *call) estimate(l *live.Limit, mostGuessed int64) int64 {
 	if !countsTokens(l) || c.isFree() {
 		return 1
 	}
@@ -39,7 +39,7 @@ func (c *call) estimate(l *live.Limit) int64 {
 	if isBounded {
 		return amount
 	}
-	return min(amount, int64(l.Quotas[0].Burst))
+	return max(1, min(amount, mostGuessed))
 }
 
 // reservedOutput returns the tokens of output that the call reserves at a limit once it is admitted.

@@ -19,7 +19,8 @@ type reservation struct {
 	ask      quota.Cost
 	decision quota.Decision // for a shadow limit, the verdict can still be Wait
 
-	exceedsBurst bool // the limit would deny the reservation even if nothing had been used
+	exceedsBurst bool           // the limit would deny the reservation even if nothing had been used
+	noCredits    *problem.Error // nil unless a prepaid tenant cannot afford the reservation
 }
 
 // reserve makes a reservation at each limit, and rejects x if a limit denies it. In both cases the caller must settle
@@ -31,13 +32,10 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 	for i, limit := range applicable {
 		q := limit.Quotas[0]
 		x.Scratch.LimitSubject = x.AppendLimitSubject(x.Scratch.LimitSubject[:0], limit.Key)
-		ask := quota.Cost{
-			Limit:  q,
-			Key:    limit.KeyFor(limiter, q, x.CompiledTenant(), x.Scratch.LimitSubject),
-			Amount: c.estimate(limit),
-			Charge: quota.ChargeReservation,
-		}
-		burst := limit.BurstFor(x.CompiledTenant())
+		key := limit.KeyFor(limiter, q, x.CompiledTenant(), x.Scratch.LimitSubject)
+		burst := limit.BurstOfKey(limiter, x.CompiledTenant(), key)
+		amount := c.estimate(limit, limit.MostGuessed(x.CompiledTenant(), burst))
+		ask := quota.Cost{Limit: q, Key: key, Amount: amount, Charge: quota.ChargeReservation}
 		ask.Deposit = c.deposit(limit, ask.Amount, burst)
 		all[i] = reservation{limit: limit, ask: ask, exceedsBurst: ask.Amount > burst}
 		if all[i].exceedsBurst {
@@ -56,6 +54,7 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 			isDelayed := r.decision.Verdict == quota.Wait
 			r.decision = l.await(r.decision)
 			r.limit.EndWithPeriod(limiter, x.CompiledTenant(), &r.decision)
+			r.confirmDenial(limiter, x)
 			if isDelayed {
 				x.NoteLimitWait(r.limit, began, r.decision.Verdict)
 			}
@@ -78,6 +77,15 @@ func (l *limits) reserve(x *exchange.Exchange, applicable []*live.Limit, c *call
 		}
 	}
 	return all
+}
+
+// confirmDenial checks a denial against the tenant's credits.
+func (r *reservation) confirmDenial(limiter billing.Limiter, x *exchange.Exchange) {
+	before := r.decision.RetryAfter
+	r.noCredits = r.limit.ConfirmDenial(limiter, x.CompiledTenant(), &r.ask, &r.decision)
+	if r.decision.RetryAfter < before || r.limit.IsPrepaid(x.CompiledTenant()) {
+		r.exceedsBurst = false // credits can raise the burst
+	}
 }
 
 // await returns the final decision. The wait is short, and is not canceled if the client leaves: the home node may
@@ -116,6 +124,14 @@ func partLeft(d quota.Decision) float64 {
 
 // reject rejects a request that x.CostLimit has denied.
 func reject(x *exchange.Exchange, all []reservation, c *call) {
+	if i := slices.IndexFunc(all, func(r reservation) bool { return r.noCredits != nil }); i >= 0 {
+		x.LimitDecision = all[i].decision // no wait helps, so other denials do not matter
+		x.LimitDecision.Limit = cmp.Or(x.LimitDecision.Limit, all[i].ask.Limit)
+		x.CostLimit = all[i].limit
+		x.CostLimit.Counts.Refused.Add(1)
+		x.Result.Reject(*all[i].noCredits)
+		return
+	}
 	x.CostLimit.Counts.Refused.Add(1)
 	isTooLarge := slices.ContainsFunc(all, func(r reservation) bool { return !r.limit.Shadow && r.exceedsBurst })
 	e := problem.LimitExceeded(!isTooLarge && x.LimitDecision.IsMonthUsedUp())
@@ -134,14 +150,13 @@ func reject(x *exchange.Exchange, all []reservation, c *call) {
 	x.Result.Reject(e)
 }
 
-// noteUsedUp tells the limiter which monthly quotas have rejected x until their end. Less than a reservation is left
-// of them, so their use may never reach the thresholds at which the tenant is warned.
+// noteUsedUp tells the limiter which monthly quotas have rejected x until their end, or until a purchase. Less than a
+// reservation is left of them, so their use may never reach the thresholds at which the tenant is warned.
 func (l *limits) noteUsedUp(x *exchange.Exchange, all []reservation) {
-	if !x.Result.Problem.MonthUsedUp {
-		return
-	}
 	for i := range all {
-		if r := &all[i]; !r.limit.Shadow && r.decision.IsMonthUsedUp() && billing.IsBilled(r.ask.Limit) {
+		r := &all[i]
+		isUsedUp := x.Result.Problem.MonthUsedUp && !r.limit.Shadow && r.decision.IsMonthUsedUp()
+		if (isUsedUp || r.noCredits != nil) && billing.IsBilled(r.ask.Limit) {
 			l.host.Proxy.Limiter().NoteUsedUp(r.ask.Key)
 		}
 	}

@@ -43,6 +43,7 @@ const (
 	NoUpstreamForTenant      // The route's `cell_upstreams` do not list the tenant's cell, or the route has no upstream for its plan. `meshgw routes explain --tenant` shows the reason.
 	ScopeNotAllowed          // The API key has scopes, and the route lists none of them. The field `detail` of the response names the route's scopes, and `meshgw tenant show` those of the key.
 	ModelNotFound            // No entry of the route's `by_model` matches a model that the request names. `meshgw routes explain --model` shows the entry for a model.
+	NoCredits                // The limit's rate is `0/month`, and the tenant's prepaid credits do not cover the request. `meshgw tenant usage` shows the balance, and `meshgw tenant credits` adds a purchase.
 )
 
 // String returns the code as users see it; empty for NoError.
@@ -79,6 +80,7 @@ var names = [...]string{
 	NoUpstreamForTenant: "no_upstream_for_tenant",
 	ScopeNotAllowed:     "scope_not_allowed",
 	ModelNotFound:       "model_not_found",
+	NoCredits:           "no_credits",
 }
 
 // Status returns the default HTTP status for c. An error may have a more specific one, as 405 and
@@ -99,6 +101,8 @@ func (c Code) Status() int {
 		return 403
 	case Unauthenticated:
 		return 401
+	case NoCredits:
+		return 402
 	case QuotaExceeded, ConcurrencyExceeded:
 		return 429
 	case Overloaded, NoHealthyUpstream, CircuitOpen, PendingFull, Maintenance, NoUpstreamForTenant:
@@ -121,7 +125,7 @@ func (c Code) GRPCStatus() grpc.Status {
 		return grpc.PermissionDenied
 	case Unauthenticated:
 		return grpc.Unauthenticated
-	case TooLarge, QuotaExceeded, ConcurrencyExceeded:
+	case TooLarge, QuotaExceeded, ConcurrencyExceeded, NoCredits:
 		return grpc.ResourceExhausted
 	case UpstreamTimeout:
 		return grpc.DeadlineExceeded

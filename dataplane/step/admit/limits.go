@@ -55,12 +55,33 @@ func (checker *Limits) Check(x *exchange.Exchange) bool {
 	}
 	checker.noteMonthlyQuotas(x, asks)
 	if d.Verdict != quota.Allow {
-		return reject(x)
+		return checker.rejectAsks(x, asks)
 	}
 	x.HeldLimits = taken
 	awaitStatuses(x, taken)
 	checker.countShadows(x)
 	return true
+}
+
+// rejectAsks is like reject, but tells a prepaid tenant if it has no credits.
+func (checker *Limits) rejectAsks(x *exchange.Exchange, asks []quota.Cost) bool {
+	d := &x.LimitDecision
+	if d.Limit == nil || !d.Limit.Monthly {
+		return reject(x)
+	}
+	i := 0 // the first ask of each limit is that of its rate
+	for l := range x.Limits {
+		if l.Name == d.Limit.Name {
+			if e := l.ConfirmDenial(checker.Limiter, x.CompiledTenant(), &asks[i], d); e != nil {
+				checker.Limiter.NoteUsedUp(asks[i].Key)
+				x.Scratch.Tally.Open = x.Scratch.Tally.Open[:0]
+				return x.Result.Reject(*e)
+			}
+			break
+		}
+		i += len(l.Quotas)
+	}
+	return reject(x)
 }
 
 // reject rejects a request that x.LimitDecision has denied. Such a request counts at no limit.

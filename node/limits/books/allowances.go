@@ -125,6 +125,9 @@ func (b *Books) replacePrepaid(byKey map[quota.Key]*prepaidKey, k quota.Key, ter
 		tenant := xxhash.Sum64String(terms.Terms.Tenant)
 		a.ofTenant[tenant] = append(a.ofTenant[tenant], p)
 	}
+	if p.Terms == terms.Terms && p.Funds == terms.Funds && slices.Equal(p.IDs, terms.IDs) {
+		return
+	}
 	p.Prepaid = *terms
 	b.renewCredit(p)
 }

@@ -52,11 +52,12 @@ func ownAmounts(
 			}
 		}
 	}
-	for _, t := range stored.WithOwnQuotas(now) {
+	lacksQuotas := func(t *routetable.CompiledTenant) bool { return len(t.OwnQuotas) == 0 } // it has only credits
+	for _, t := range slices.DeleteFunc(stored.WithOwnQuotas(now), lacksQuotas) {
 		add(t, live.TenantCycle(t).PeriodAt(now))
 	}
 	midnight := now.Truncate(24 * time.Hour).Add(24 * time.Hour)
-	for _, t := range stored.WithOwnQuotas(midnight) {
+	for _, t := range slices.DeleteFunc(stored.WithOwnQuotas(midnight), lacksQuotas) {
 		if period := live.TenantCycle(t).PeriodAt(midnight); period.Start.Equal(midnight) {
 			add(t, period)
 		}

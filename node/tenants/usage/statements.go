@@ -16,6 +16,9 @@ import (
 // reviewInterval is how often Run looks for counts without a name, and for a new day or secret.
 const reviewInterval = 5 * time.Second
 
+// longestPause bounds how long a purchase waits for Run after the amounts of all tenants were computed.
+const longestPause = 2 * time.Second
+
 // StoredTenants are the tenants that the mesh keeps outside the route table. tenants.Store describes the methods.
 type StoredTenants interface {
 	Identities() []*routetable.CompiledTenant
@@ -39,8 +42,9 @@ type Statements struct {
 	cfg     Config
 	changed chan struct{}
 
-	mu      sync.Mutex // held while the own quotas are computed, and guards applied
+	mu      sync.Mutex // held while the own quotas are computed, and guards the rest
 	applied quotaInputs
+	prepaid prepaidTenants
 }
 
 // quotaInputs is all that the keys and amounts of own quotas depend on.
@@ -52,7 +56,9 @@ type quotaInputs struct {
 }
 
 // New returns the statements of a node.
-func New(cfg Config) *Statements { return &Statements{cfg: cfg, changed: make(chan struct{}, 1)} }
+func New(cfg Config) *Statements {
+	return &Statements{cfg: cfg, changed: make(chan struct{}, 1), prepaid: prepaidTenants{}}
+}
 
 // NameCounts reconstructs the headings that are missing. A starting node calls it before it applies a route file.
 func (s *Statements) NameCounts() { s.cfg.Books.NameAll(s.candidates) }
@@ -74,13 +80,13 @@ func (s *Statements) Run(ctx context.Context) {
 		}
 		began := time.Now()
 		if s.ApplyOwnQuotas() {
-			loop.Pause(ctx, 9*time.Since(began)) // at most a tenth of the time, however many tenants change
+			loop.Pause(ctx, min(9*time.Since(began), longestPause)) // leaves most of the time to requests
 		}
 	}
 }
 
-// ApplyOwnQuotas tells the limiter the amounts of the tenants with their own quotas. It returns false if the limiter
-// already has them.
+// ApplyOwnQuotas tells the limiter the amounts of the tenants with their own quotas or with credits. It returns false
+// if the limiter already has them.
 func (s *Statements) ApplyOwnQuotas() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,7 +102,10 @@ func (s *Statements) ApplyOwnQuotas() bool {
 	if inputs == s.applied || inputs.edits == 0 {
 		return false
 	}
+	s.applied.edits = inputs.edits
+	common := prepaidInputs{secret: inputs.secret, billed: billedLimits(tables), now: now, isNew: inputs != s.applied}
 	s.applied = inputs
-	s.cfg.Books.SetOwnAmounts(ownAmounts(inputs.secret, billedLimits(tables), s.cfg.Stored, now))
+	s.cfg.Books.SetOwnAmounts(ownAmounts(inputs.secret, common.billed, s.cfg.Stored, now))
+	s.cfg.Books.SetPrepaid(s.prepaid.update(s.cfg.Stored, common))
 	return true
 }
