@@ -650,7 +650,7 @@ spec:
                             Allowed: statuses, `4xx`, `5xx`, error codes or `month_used_up`.
                             Default: all errors.'
                           items:
-                            pattern: ^([45]([0-9]{2}|xx)|bad_request|too_large|denied|unauthenticated|quota_exceeded|concurrency_exceeded|overloaded|no_healthy_upstream|circuit_open|pending_full|connect_failure|upstream_timeout|upstream_reset|redirect_loop|file_not_found|file_unreadable|login_failed|plan_not_allowed|tenant_suspended|no_upstream_for_tenant|scope_not_allowed|model_not_found|month_used_up)$
+                            pattern: ^([45]([0-9]{2}|xx)|bad_request|too_large|denied|unauthenticated|quota_exceeded|concurrency_exceeded|overloaded|no_healthy_upstream|circuit_open|pending_full|connect_failure|upstream_timeout|upstream_reset|redirect_loop|file_not_found|file_unreadable|login_failed|plan_not_allowed|tenant_suspended|no_upstream_for_tenant|scope_not_allowed|model_not_found|no_credits|month_used_up)$
                             type: string
                           type: array
                         source:
@@ -713,6 +713,14 @@ spec:
                             pattern: ^[1-5](xx|[0-9]{2}(-[1-5][0-9]{2})?)$
                             type: string
                           type: array
+                        credits:
+                          description: 'Lets a stored tenant use its prepaid credits
+                            once its monthly quota and its extra amount are used up.
+                            With the rate `0/month`, the tenant has only its credits,
+                            and gets 402 without them. It requires a rate per month
+                            and `key: tenant`, and cannot be combined with `scope:
+                            node`.'
+                          type: boolean
                         ignore_warnings:
                           description: The names of the warnings about this limit
                             that are not reported. A warning shows its name in brackets.
@@ -739,10 +747,11 @@ spec:
                           type: array
                         rate:
                           description: The sustained rate of requests for each key.
-                            A limit needs `rate`, `concurrency` or both. Only a limit
-                            with a `descriptor` can have a rate of zero, which rejects
-                            every request. `N/month` is a quota for each calendar
-                            month in UTC, which does not refill during the month.
+                            A limit needs `rate`, `concurrency` or both. `N/month`
+                            is a quota for each calendar month in UTC, which does
+                            not refill during the month. A rate of zero needs a `descriptor`,
+                            with which it rejects every request, or is `0/month` with
+                            `credits`.
                           pattern: ^([0-9]+/([smhd]|month))$
                           type: string
                         reserve_max_tokens:
@@ -776,6 +785,11 @@ spec:
                           description: 'Makes the limit a dry run: it counts the requests
                             that it would reject, but rejects none.'
                           type: boolean
+                        team:
+                          description: The team that the limit belongs to. A node
+                            adds this key if the name begins with a team's name and
+                            a dot.
+                          type: string
                         wait:
                           description: 'How long a request may wait for a decision
                             instead of being rejected. With `auto`, a request waits

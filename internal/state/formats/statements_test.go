@@ -14,7 +14,7 @@ func (s *schema) statements(t *testing.T) {
 	sheet := statement.NewSheet(billing.MonthAt(time.Now()))
 	terms := billing.Terms{
 		Tenant: "acme", TenantID: "1f", Limit: "calls", Plan: "pro", Cost: "llm_tokens",
-		From: 1, Until: 2, Quota: 100, Overage: 5, Shadow: true, OwnQuota: true,
+		From: 1, Until: 2, Quota: 100, Overage: 5, Shadow: true, OwnQuota: true, Credits: true,
 	}
 	sheet.Add(statement.Heading{Terms: terms, Key: 3, Reset: 1, Reconstructed: true, Note: "accepted"}, 4)
 	sheet.Sums[ledger.Slot{Key: 3, Reset: 1}] = 70
