@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -129,4 +130,25 @@ func (c *Caller) Confirming() confirm.Mesh {
 			return answer, err
 		},
 	}
+}
+
+// ConfirmingWithUnheard is like Confirming, but counts the unheard peers as failed members. A node that restarts
+// during a partition then does not confirm a change for the whole mesh.
+func (c *Caller) ConfirmingWithUnheard() confirm.Mesh {
+	started := time.Now()
+	mesh := c.Confirming()
+	listed := mesh.Members
+	mesh.Members = func() []confirm.Member {
+		unheard := c.members.UnheardPeers() // first, so that a peer that joins meanwhile is not missed
+		all := listed()
+		for _, p := range c.members.mesh.Peers() {
+			isListed := func(m confirm.Member) bool { return m.Name == p.Name }
+			if slices.Contains(unheard, p.Name) && !slices.ContainsFunc(all, isListed) {
+				all = append(all, confirm.Member{Name: p.Name, Region: p.Region, FailedAt: started})
+			}
+		}
+		slices.SortFunc(all, func(a, b confirm.Member) int { return cmp.Compare(a.Name, b.Name) })
+		return all
+	}
+	return mesh
 }
