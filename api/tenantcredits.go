@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
 )
 
 // MaxCredits is the largest total of credits. A JSON reader that uses floating point still gets it exactly.
@@ -68,6 +71,17 @@ type CreditsRecord struct {
 	Granted   int64 `json:"granted,omitzero"`   // The total that was granted. An import raises the stored total to it.
 	Withdrawn int64 `json:"withdrawn,omitzero"` // The total that was withdrawn. An import raises the stored total to it.
 	Drawn     int64 `json:"drawn,omitzero"`     // The total that the tenant has used. An import stores it only if it creates the tenant.
+}
+
+// CheckCredits returns an error if an amount is out of range.
+func CheckCredits(credits map[string]CreditsRecord) error {
+	for _, limit := range slices.Sorted(maps.Keys(credits)) {
+		c := credits[limit]
+		if min(c.Granted, c.Withdrawn, c.Drawn) < 0 || max(c.Granted, c.Withdrawn, c.Drawn) > MaxCredits {
+			return fmt.Errorf("expected amounts from 0 to %d for limit %q", int64(MaxCredits), limit)
+		}
+	}
+	return nil
 }
 
 // SetTenantCredits sets the totals of a stored tenant's credits. The call can be repeated.

@@ -14,6 +14,7 @@ const (
 	ImportCellSet           = "cell_set"
 	ImportRegionsSet        = "regions_set"
 	ImportChangeScheduled   = "change_scheduled"
+	ImportCreditsRaised     = "credits_raised"
 
 	// The remaining kinds are facts that the import has not applied as they were written.
 
@@ -28,6 +29,8 @@ const (
 	ImportPlanKept       = "plan_kept"
 	ImportQuotasKept     = "quotas_kept"
 	ImportRemovalKept    = "removal_kept"
+	ImportCreditsKept    = "credits_kept"
+	ImportDrawnKept      = "drawn_kept"
 )
 
 // MaxImportExamples is the maximum length of TenantImportEffect.First.
@@ -36,10 +39,10 @@ const MaxImportExamples = 10
 // TenantImportEffect counts one kind of change that an import has made, or has declined to make.
 type TenantImportEffect struct {
 	// A change is `tenant_created`, `key_added`, `key_revoked`, `plan_changed`, `priority_changed`,
-	// `quotas_changed`, `change_scheduled`,
+	// `quotas_changed`, `change_scheduled`, `credits_raised`,
 	// `billing_day_changed`, `cell_set`, `regions_set`, `suspended` or `expiry_shortened`. The kinds `key_renamed`,
 	// `key_name_kept`, `expiry_kept`, `scopes_kept`, `suspension_kept`, `plan_kept`, `quotas_kept`,
-	// `removal_kept`, `cell_kept`, `regions_kept` and
+	// `removal_kept`, `credits_kept`, `drawn_kept`, `cell_kept`, `regions_kept` and
 	// `tenant_skipped` mean that the mesh now differs from the import.
 	Kind string `json:"kind"`
 

@@ -71,13 +71,16 @@ type TenantRecord struct {
 	// replaces all own quotas.
 	QuotasChanged time.Time `json:"quotas_changed,omitzero"`
 
+	// The tenant's prepaid credits, by the name of the limit.
+	Credits map[string]CreditsRecord `json:"credits,omitempty"`
+
 	// Imports the route table's tenant with this name: its keys, and its plan, priority, cell and regions unless the
 	// record has others. It needs the role `write`.
 	FromRoutes bool `json:"from_routes,omitempty"`
 }
 
 // BatchWeight returns how much of MaxTenantKeyBatch a client should reserve for the record's keys. A key with long scopes
-// counts as several keys, so that the batch fits into a request.
+// counts as several keys, and the credits of a limit count as a key, so that the batch fits into a request.
 func (t TenantRecord) BatchWeight() int {
 	const bytesPerKey = 256 // about the size of a key's other fields
 	size := 0
@@ -88,7 +91,7 @@ func (t TenantRecord) BatchWeight() int {
 			}
 		}
 	}
-	return len(t.Keys) + size/bytesPerKey
+	return len(t.Keys) + len(t.Credits) + size/bytesPerKey
 }
 
 // TenantKeyRecord is an API key in an export or an import.

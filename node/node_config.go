@@ -148,6 +148,10 @@ func newTenants(n *Node) *tenants.Store {
 		Tables:        n.tablesInService,
 		HasCaughtUp:   func() bool { return loop.IsClosed(n.mesh.Synced(tenants.StateName)) },
 		CheckUpgraded: n.checkUpgraded,
+		DrawsGap:      func() string { return n.limitState.Books().DrawsGap() },
+		Drawn: func(tenant, limit string, ids []string) int64 {
+			return n.limitState.Books().Drawn(tenant, limit, ids)
+		},
 		Changed: func() {
 			n.tenantChanges.Add(1)
 			n.statements.Changed()

@@ -118,7 +118,7 @@ func (d *description) changeRoutes(gateway string) {
 	d.t.Cleanup(service.Close)
 	file := fmt.Sprintf(`{
 		"upstreams": [{"name": "orders", "endpoints": [{"url": %q}], "health_check": {"path": "/", "statuses": ["404"]}}],
-		"limits": [{"name": "all", "rate": "1000/s", "key": ["client_ip"]}, {"name": "calls", "rate": "9/month", "key": ["tenant"]}],
+		"limits": [{"name": "all", "rate": "1000/s", "key": ["client_ip"]}, {"name": "calls", "rate": "9/month", "key": ["tenant"], "credits": true}],
 		"routes": [{"name": "orders", "match": [{"path_prefix": "/orders"}], "upstream": "orders", "limits": ["all"], "cache": {}}]}`, service.URL)
 	d.call("POST /v1/routes/validate", file, http.StatusOK)
 	d.call("POST /v1/routes/check", file, http.StatusOK)
@@ -238,6 +238,9 @@ func (d *description) changeTenants() {
 	d.call("POST /v1/tenants/acme/usage/extra", `{"limit": "calls", "amount": 50}`, http.StatusOK)
 	d.call("POST /v1/tenants/acme", `{"quotas": {"calls": {"quota": 9, "overage": 0}}}`, http.StatusOK)
 	d.call("POST /v1/tenants/acme", `{"plan": "free", "quotas": {"calls": {}}, "from": "period-end"}`, http.StatusOK)
+	d.call("POST /v1/tenants/acme/credits?wait=all", `{"limit": "calls", "granted": 50}`, http.StatusOK)
+	d.call("POST /v1/tenants/acme/credits", `{"limit": "calls"}`, http.StatusUnprocessableEntity)
+	d.call("GET /v1/tenants/acme/usage", "", http.StatusOK)
 	d.call("GET /v1/tenants/acme/history", "", http.StatusOK)
 	d.call("GET /v1/tenants/initech/history", "", http.StatusNotFound)
 	d.call("GET /v1/tenant-history?limit=1", "", http.StatusOK)

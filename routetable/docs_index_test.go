@@ -70,6 +70,7 @@ func guides() []guide {
 		{"Overload and memory", "memory.md", "tenants.priority"},
 		{"Sell an API", "sell-an-api.md", "tenants.plan limits.plan_rates"},
 		{"Monthly quotas", "monthly-quotas.md", "limits.plan_overage"},
+		{"Prepaid credits", "credits.md", "limits.credits"},
 		{"Cells and data residency", "cells.md", "tenants.cell tenants.regions"},
 
 		{"Canary rollouts", "canary-rollouts.md", "trial"},

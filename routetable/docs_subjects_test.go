@@ -30,7 +30,7 @@ func subjects() map[string][]subject {
 		"Limit": {
 			{"Name and amount", "name rate burst concurrency key count ignore_warnings"},
 			{"Enforcement", "scope wait when_isolated shadow x_ratelimit_headers"},
-			{"Rates for plans and tenants", "plan_rates plan_overage tenant_rates"},
+			{"Rates for plans and tenants", "plan_rates plan_overage credits tenant_rates"},
 			{"Tokens and other costs", "cost weights reserve_max_tokens reserve_output_tokens include_usage"},
 			{"Calls from Envoy", "descriptor"},
 		},

@@ -28,6 +28,7 @@ routes whose 'plans' list its plan.`,
 		tenantCreateCommand(), tenantPutCommand(), tenantShowCommand(), tenantListCommand(), tenantKeyCommand(),
 		tenantSuspendCommand(), tenantResumeCommand(), tenantRemoveCommand(), tenantExportCommand(),
 		tenantImportCommand(), tenantUsageCommand(), tenantHistoryCommand(), tenantExtraCommand(), tenantResetCommand(),
+		tenantCreditsCommand(),
 	)
 }
 
@@ -185,7 +186,7 @@ func tenantRemoveCommand() *cobra.Command {
 	return tenantAction(&cobra.Command{
 		Use:     "remove NAME",
 		Short:   "Remove a tenant with all its keys",
-		Long:    "A new tenant with the same name inherits no keys, counts or cached responses.",
+		Long:    "A new tenant with the same name inherits no keys, credits, counts or cached responses.",
 		Example: "  meshgw tenant remove acme",
 	}, (*api.Client).RemoveTenant, "removed tenant %s\n")
 }

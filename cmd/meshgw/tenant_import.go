@@ -27,12 +27,12 @@ key. - is standard input. A CSV file has the column tenant, and any of plan, pri
 billing_day, cell, regions, suspended, key, sha256, key_name, created, expires and
 revoked.
 
-The import creates the missing tenants, sets plans, priorities and billing days,
-suspends tenants, adds keys and revocations, and shortens expiries. It removes no tenant,
-ends no suspension, extends no expiry, and skips revoked keys. It sets a cell or regions
-only if an export has newer ones, or if the tenant has never had them. An export also
-takes back no later change of a plan or of own quotas, and restores a removed tenant only
-if --only names it. An import is therefore safe to repeat.
+The import creates the missing tenants, sets plans, priorities and billing days, suspends
+tenants, adds keys and revocations, raises the totals of credits, and shortens expiries.
+It removes no tenant, ends no suspension, extends no expiry, and skips revoked keys. It
+sets a cell or regions only if an export has newer ones, or if the tenant has never had
+them. An export also takes back no later change of a plan or of own quotas, and restores a
+removed tenant only if --only names it. An import is therefore safe to repeat.
 Standard error lists each kind of change, and everything that was not applied.
 
 With --from-routes, the arguments are tenants of the route table, which are copied with

@@ -73,6 +73,13 @@ var effectWordings = map[string]effectWording{
 
 	api.ImportChangeScheduled: {"scheduled", "schedule", "change", ""},
 
+	api.ImportCreditsRaised: {"raised", "raise", "credit total", ""},
+	api.ImportCreditsKept:   {"kept", "keep", "credit total", "an import never lowers a total"},
+	api.ImportDrawnKept: {
+		"ignored", "ignore", "drawn total",
+		"only a new tenant takes it over; to lower the balance, use 'meshgw tenant credits --withdrawn'",
+	},
+
 	api.ImportPlanKept: {
 		"kept the plan of", "keep the plan of", "tenant", "the file is not newer; 'meshgw tenant put' changes it",
 	},

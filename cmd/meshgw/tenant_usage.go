@@ -22,7 +22,8 @@ func tenantUsageCommand() *cobra.Command {
 that admit the tenant. It works for stored tenants and for the tenants of route files.
 
 The amounts can be about ten seconds old. Hourly and daily limits refill continuously.
-A monthly quota starts again at the time in the column RESETS.
+A monthly quota starts again at the time in the column RESETS. REMAINING includes the
+prepaid credits that the tenant can use.
 
 With --all or --month, it lists the statements of monthly quotas, with a row for each
 tenant, limit and rate that was used. A period belongs to the month of its last day. The mesh
@@ -181,7 +182,15 @@ func printTenantUsage(w io.Writer, usage api.TenantUsage) error {
 		}
 		printf(t, "%s\t%s\t%s\t%d\t%d\t%d\t%s\n", q.Name, q.Rate, countedBy(q), q.Limit, q.Used, q.Remaining, resets)
 	}
-	return t.Flush()
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	for _, q := range usage.Limits {
+		if c := q.Credits.Totals; c != nil {
+			printf(w, "credits: %s\n", describeCredits(q.Name, *c))
+		}
+	}
+	return nil
 }
 
 // countedBy describes what a quota counts.

@@ -75,7 +75,7 @@ func writeUsageCSV(w io.Writer, list api.TenantUsagePage) error {
 	records := [][]string{
 		{
 			"tenant", "limit", "plan", "counts", "from", "until", "quota", "used", "reset", "incomplete",
-			"extra", "overage", "since", "reconstructed", "estimated", "spans",
+			"extra", "overage", "since", "reconstructed", "estimated", "spans", "credits",
 		},
 	}
 	for _, row := range list.Rows {
@@ -100,6 +100,7 @@ func writeUsageCSV(w io.Writer, list api.TenantUsagePage) error {
 			strconv.FormatBool(row.Reconstructed),
 			strconv.FormatInt(row.Estimated, 10),
 			formatSpans(row.Spans.List()),
+			strconv.FormatInt(row.Credits.Drawn, 10),
 		})
 	}
 	return csv.NewWriter(w).WriteAll(records)

@@ -177,6 +177,7 @@ func (s *Store) Calls() []admincalls.Call {
 				return s.SetTenantKeyExpiry(r.Context(), r.PathValue("name"), ask, optionsOf(r))
 			}),
 		},
+		s.creditsCall(),
 		{
 			Pattern: "GET /v1/tenant-export", ID: "exportTenants",
 			Roles: admincalls.Write | admincalls.Tenants,
@@ -187,8 +188,8 @@ func (s *Store) Calls() []admincalls.Call {
 			Denial: "an export has the hashes of keys, so it needs the role write or tenants",
 			Result: api.TenantBatch{},
 			Statuses: admincalls.Statuses{
-				409: "A key has scopes, and the client has Go's default `User-Agent`, like the command of 0.10.0, " +
-					"which would drop them.",
+				409: "The page has scopes or credits, and the client has Go's default `User-Agent`, like the command " +
+					"of 0.10.0, which would drop them. Or the page has credits, and a file of statements is damaged.",
 			},
 			Audit: admincalls.NamesAll(s.objectsOf),
 			Handle: func(r *admincalls.Request) (any, error) {
@@ -196,7 +197,7 @@ func (s *Store) Calls() []admincalls.Call {
 				if err != nil {
 					return nil, err
 				}
-				return page, checkKeepsScopes(r.UserAgent(), page)
+				return page, checkKeepsFields(r.UserAgent(), page)
 			},
 		},
 		{

@@ -93,12 +93,11 @@ func (d *draft) setTotal(name string, ids []uint64, limit string, kind totalKind
 		return stored
 	}
 	d.deleteTotals(known)
-	if amount > 0 {
-		for _, id := range ids {
-			d.writes[newUniqueEntry(kindTotal, name, id)] = &record{limit: limit, total: uint8(kind), amount: amount}
-		}
-		d.newTotals += len(ids)
+	// Even zero gets an entry, so that exports still have the tenant's debt.
+	for _, id := range ids {
+		d.writes[newUniqueEntry(kindTotal, name, id)] = &record{limit: limit, total: uint8(kind), amount: amount}
 	}
+	d.newTotals += len(ids)
 	return stored
 }
 

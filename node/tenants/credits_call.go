@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
+	"github.com/meshgw/meshgw/internal/state/datastate"
 	"github.com/meshgw/meshgw/routetable"
 )
 
@@ -50,6 +52,30 @@ func (s *Store) describeCredits(t *routetable.CompiledTenant, limit string) api.
 		Withdrawn: c.Withdrawn,
 		Drawn:     drawn,
 		Balance:   c.Granted - c.Withdrawn - drawn,
+	}
+}
+
+// creditsCall returns the admin call that sets the totals.
+func (s *Store) creditsCall() admincalls.Call {
+	return admincalls.Call{
+		Pattern: "POST /v1/tenants/{name}/credits", ID: "setTenantCredits", Since: "0.11.0",
+		Roles: admincalls.Write | admincalls.Tenants,
+		Needs: datastate.Damaged,
+		About: "Set the totals of a stored tenant's prepaid credits. The largest total wins, so calls can be " +
+			"repeated and reordered. A lower total changes nothing, and gets a warning.",
+		Params: append([]admincalls.Param{admincalls.Path("name", "The name of the tenant.")}, admincalls.WaitParams()...),
+		Query:  admincalls.Strict,
+		Body:   api.TenantCreditsRequest{}, Result: api.TenantCreditsChange{},
+		Statuses: admincalls.Statuses{
+			404: "There is no such stored tenant.",
+			409: "A member is too old for credits, the route table has a tenant with this name, or a bound is reached.",
+			422: "Both amounts are missing, an amount is out of range, or there is no such limit with `credits`.",
+			507: admincalls.DiskFull,
+		},
+		Audit: admincalls.NamesPath("tenant", s.has),
+		Handle: admincalls.WithBody(func(r *admincalls.Request, ask api.TenantCreditsRequest) (any, error) {
+			return s.SetCredits(r.Context(), r.PathValue("name"), ask, optionsOf(r))
+		}),
 	}
 }
 

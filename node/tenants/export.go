@@ -18,11 +18,11 @@ const revokedCursor = "revoked:"
 // ExportTenants returns one page of the export. Each page can be imported as it is. The revocations come last, so that an
 // export also has those that were made after it had read their keys.
 func (s *Store) ExportTenants(after string) (api.TenantBatch, error) {
-	tables := s.cfg.Tables()
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	if after == "" || routetable.IsName(after) {
-		return s.index.exportTenants(after), nil
+		s.mu.Lock()
+		page, tenants := s.index.exportTenants(after)
+		s.mu.Unlock()
+		return page, s.exportCredits(page.Tenants, tenants)
 	}
 	text, isCursor := strings.CutPrefix(after, revokedCursor)
 	last, err := hex.DecodeString(text)
@@ -30,24 +30,30 @@ func (s *Store) ExportTenants(after string) (api.TenantBatch, error) {
 		return api.TenantBatch{}, api.NewProblem(http.StatusBadRequest,
 			"?after: expected the value of next in the previous page")
 	}
+	tables := s.cfg.Tables()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return s.index.exportRevocations(last, tables), nil
 }
 
-func (x *index) exportTenants(after string) (page api.TenantBatch) {
+// exportTenants returns a page without credits, and the tenant of each of its records.
+func (x *index) exportTenants(after string) (page api.TenantBatch, tenants []*routetable.CompiledTenant) {
 	keys := 0
 	for _, name := range x.namesAfter(after) {
-		t := x.export(x.find(name))
-		keys += t.BatchWeight()
+		a := x.find(name)
+		t := x.export(a)
+		keys += t.BatchWeight() + len(a.tenant.Credits)
 		if len(page.Tenants) == api.MaxTenantBatch || (keys > api.MaxTenantKeyBatch && len(page.Tenants) > 0) {
 			page.Next = page.Tenants[len(page.Tenants)-1].Name
-			return page
+			return page, tenants
 		}
 		page.Tenants = append(page.Tenants, t)
+		tenants = append(tenants, a.tenant.CompiledTenant)
 	}
 	if len(x.revoked) > 0 {
 		page.Next = revokedCursor
 	}
-	return page
+	return page, tenants
 }
 
 func (x *index) export(a *account) api.TenantRecord {

@@ -41,6 +41,7 @@ func (s *Store) ImportTenants(
 	if err != nil {
 		return api.TenantImport{}, err
 	}
+	s.reportIgnoredDraws(&im)
 	im.result.Warnings = warnings
 	im.result.Wait = wait
 	if !o.DryRun {
@@ -65,6 +66,8 @@ type importer struct {
 	revoking map[hash]string // the names of the keys that the batch revokes
 	result   api.TenantImport
 	problem  *api.Problem // the errors so far, or nil
+
+	ignoredDraws []ignoredDraw
 }
 
 func (im *importer) addBatch(batch api.TenantBatch) error {
@@ -153,6 +156,9 @@ func (im *importer) addTenant(at place, t api.TenantRecord) error {
 		return err
 	}
 	if err := im.checkTerms(t); err != nil {
+		return err
+	}
+	if err := checkCredits(t.Credits); err != nil {
 		return err
 	}
 	if im.names[t.Name] {
@@ -248,6 +254,9 @@ func (im *importer) putSettings(t api.TenantRecord) (ids []uint64, err error) {
 		im.report(api.ImportPriorityChanged, t.Name, "", fromTo(cmp.Or(old.priority, "none"), t.Priority))
 	}
 	if err := im.importBilling(t, ids, old); err != nil {
+		return nil, err
+	}
+	if err := im.importCredits(t, ids); err != nil {
 		return nil, err
 	}
 	if t.Suspended && !old.isSuspended {

@@ -31,6 +31,9 @@ type replica struct {
 
 	tooOld error // what CheckUpgraded returns
 
+	drawn    map[string]int64 // what the statements have drawn, by the tenant's ID
+	drawsGap string
+
 	peers map[string]*replica // by the name of the node; nil if it is unreachable
 }
 
@@ -49,7 +52,7 @@ func newReplica(t *testing.T) *replica {
 
 func openReplica(t *testing.T, path string) *replica {
 	t.Helper()
-	r := &replica{t: t, path: path, now: start}
+	r := &replica{t: t, path: path, now: start, drawn: map[string]int64{}}
 	r.setRoutes("routes: [{name: api, plans: [free, pro], auth: {api_key: {}}, respond: {status: 200}}]")
 	r.open()
 	t.Cleanup(func() { r.dir.Close() })
@@ -63,6 +66,13 @@ func (r *replica) open() {
 		Tables:        func() []*routetable.Table { return []*routetable.Table{r.table} },
 		HasCaughtUp:   func() bool { return true },
 		CheckUpgraded: func(string) error { return r.tooOld },
+		DrawsGap:      func() string { return r.drawsGap },
+		Drawn: func(_, _ string, ids []string) (sum int64) {
+			for _, id := range ids {
+				sum += r.drawn[id]
+			}
+			return sum
+		},
 	})
 	r.ConfirmWith(confirm.Mesh{Node: "self", Region: "eu", Members: func() (all []confirm.Member) {
 		for name := range r.peers {

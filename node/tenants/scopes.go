@@ -57,9 +57,10 @@ func (d *draft) checkNewScopes(checkUpgraded func(feature string) error) error {
 	return checkUpgraded("a key with scopes")
 }
 
-// checkKeepsScopes refuses a page of the export to a client that may drop its scopes, because an import of that file
-// would give the keys all rights. The command and the package api of 0.10.0 do so, and have Go's default user agent.
-func checkKeepsScopes(userAgent string, page api.TenantBatch) error {
+// checkKeepsFields refuses a page of the export to a client that may drop its scopes or credits, because an import of
+// that file would give the keys all rights, or lose the balances. The command and the package api of 0.10.0 do so, and
+// have Go's default user agent.
+func checkKeepsFields(userAgent string, page api.TenantBatch) error {
 	if !strings.HasPrefix(userAgent, "Go-http-client/") {
 		return nil
 	}
@@ -68,6 +69,12 @@ func checkKeepsScopes(userAgent string, page api.TenantBatch) error {
 			return api.NewProblem(http.StatusConflict,
 				"tenant %s has a key with scopes, which an older client would export with all rights: "+
 					"use meshgw 0.11.0 or later, or set a User-Agent if your own program keeps the field scopes",
+				t.Name)
+		}
+		if len(t.Credits) > 0 {
+			return api.NewProblem(http.StatusConflict,
+				"tenant %s has credits, which an older client would leave out of the export: "+
+					"use meshgw 0.11.0 or later, or set a User-Agent if your own program keeps the field credits",
 				t.Name)
 		}
 	}

@@ -153,6 +153,7 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"GET /v1/tenant-usage":                plain,
 		"POST /v1/tenants/{name}/usage/reset": {{"/v1/tenants/stored/usage/reset", `{"limit": "none"}`}},
 		"POST /v1/accept-loss":                {{"/v1/accept-loss", `{}`}},
+		"POST /v1/tenants/{name}/credits":     {{"/v1/tenants/stored/credits", `{"limit": "none", "granted": 1}`}},
 		"POST /v1/tenants/{name}/usage/extra": {{"/v1/tenants/stored/usage/extra", `{"limit": "none", "amount": 1}`}},
 
 		"GET /v1/tenants": plain, "GET /v1/tenant-export": plain, "GET /v1/tenant-history": plain,

@@ -114,6 +114,7 @@ func describe(row *statement.Row) api.TenantQuota {
 	q.TenantID = row.TenantID
 	q.Plan = row.Plan
 	q.Estimated = row.Estimated
+	q.Credits.Drawn = row.Drawn()
 	q.From = row.Period().Start
 	q.Reset = row.Reset != 0
 	q.Reconstructed = row.Reconstructed

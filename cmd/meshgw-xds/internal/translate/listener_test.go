@@ -151,6 +151,7 @@ func TestWhatClientsCannotDoIsRefused(t *testing.T) {
 		`upstream: up, response_headers: {remove: [server]}`:                      codes.OK,
 		`upstream: up, limits: [shadow]`:                                          codes.OK,
 		`upstream: up, limits: [strict]`:                                          codes.PermissionDenied,
+		`upstream: up, limits: [prepaid]`:                                         codes.PermissionDenied,
 		`upstream: up, auth: [{api_key: {}}]`:                                     codes.PermissionDenied,
 		`upstream: up, plans: [pro]`:                                              codes.PermissionDenied,
 		`upstream: up, tenants: [gold]`:                                           codes.PermissionDenied,
@@ -166,7 +167,8 @@ func TestWhatClientsCannotDoIsRefused(t *testing.T) {
 	} {
 		table := compile(t, `
 upstreams: [{name: up, endpoints: ["http://10.0.0.1"]}, {name: private, endpoints: ["http://10.0.0.2"]}]
-limits: [{name: strict, rate: 1/s}, {name: shadow, rate: 1/s, shadow: true}]
+limits: [{name: strict, rate: 1/s}, {name: shadow, rate: 1/s, shadow: true},
+  {name: prepaid, key: tenant, rate: 0/month, credits: true}]
 tenants: [{name: gold, identify: {api_key_sha256: ["`+strings.Repeat("0", 64)+`"]}}]
 routes: [{name: r, hosts: [api.example.com], `+settings+`,
   match: [{headers: [{name: x-a, value: secret}, {name: x-b, value_regex: "secret.*"}]}]}]`)

@@ -36,7 +36,8 @@ type (
 		CellChanged    string `json:"cell_changed"`
 		RegionsChanged string `json:"regions_changed"`
 
-		Quotas map[string]api.OwnQuota `json:"quotas"`
+		Quotas  map[string]api.OwnQuota      `json:"quotas"`
+		Credits map[string]api.CreditsRecord `json:"credits"`
 
 		Pending       []json.RawMessage `json:"pending"`
 		PlanChanged   string            `json:"plan_changed"`
@@ -115,6 +116,7 @@ func (f *File) addJSONTenant(at place, in jsonTenant, times *timeReader) {
 		f.check(at, "billing_day", billing.CheckDay(*in.BillingDay))
 	}
 	f.check(at, "quotas", api.CheckOwnQuotas(in.Quotas))
+	f.check(at, "credits", api.CheckCredits(in.Credits))
 	f.check(at, "cell", checkOptionalName(in.Cell))
 	f.check(at, "regions", routetable.CheckRegions(in.Regions))
 	t := Tenant{place: at}
@@ -124,6 +126,7 @@ func (f *File) addJSONTenant(at place, in jsonTenant, times *timeReader) {
 		Priority:   in.Priority,
 		BillingDay: in.BillingDay,
 		Quotas:     in.Quotas,
+		Credits:    in.Credits,
 		Cell:       in.Cell,
 		Regions:    in.Regions,
 		Suspended:  in.Suspended,
@@ -232,7 +235,7 @@ func describeType(kind reflect.Kind) string {
 		return "a text in quotes"
 	case reflect.Bool:
 		return "true or false"
-	case reflect.Int:
+	case reflect.Int, reflect.Int64:
 		return "a whole number"
 	case reflect.Slice:
 		return "a list in square brackets"
