@@ -75,12 +75,13 @@ test-traefik: ## compare the oracle of meshgw-docker's generated test with real 
 	go test -count=1 -timeout 30m ./cmd/meshgw-docker -run TestTheOracleAgreesWithTraefik -traefik $(CURDIR)/bin/traefik/bin/traefik -draws 400
 
 .PHONY: test-servers
-test-servers: ## the migration guides beside real proxies, request bodies with Django, DNS discovery with Consul, and rules and dashboard with Prometheus, as root (Debian, micromamba)
+test-servers: ## the migration guides beside real proxies, request bodies with Django, the recipes for sellers, DNS discovery with Consul, and rules and dashboard with Prometheus, as root (Debian, micromamba)
 	scripts/ci/install-tools.sh nginx:nginx haproxy:haproxy promtool:prometheus
 	[ -x bin/servers/bin/consul ] || micromamba create --yes --quiet --prefix $(CURDIR)/bin/servers --channel conda-forge 'caddy=2.11' 'traefik=3.7' consul
+	[ -x bin/duckdb/bin/duckdb ] || micromamba create --yes --quiet --prefix $(CURDIR)/bin/duckdb --channel conda-forge duckdb-cli
 	[ -x bin/python/bin/pip ] || python3 -m venv bin/python
-	bin/python/bin/pip install --quiet --upgrade django gunicorn pyuwsgi openapi-core standardwebhooks
-	PATH="$(CURDIR)/bin/servers/bin:$(CURDIR)/bin/python/bin:$$PATH" go test -count=1 -tags servers ./test/servers ./dataplane/upstream/discovery
+	bin/python/bin/pip install --quiet --upgrade django gunicorn pyuwsgi openapi-core standardwebhooks flask requests stripe
+	PATH="$(CURDIR)/bin/servers/bin:$(CURDIR)/bin/duckdb/bin:$(CURDIR)/bin/python/bin:$$PATH" go test -count=1 -tags servers ./test/servers ./dataplane/upstream/discovery
 
 .PHONY: test-kubernetes
 test-kubernetes: ## meshgw-kubernetes with a real Kubernetes API, and the official suite of the Gateway API, as root (minutes; micromamba)
