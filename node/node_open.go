@@ -175,7 +175,7 @@ func (n *Node) createMesh() (err error) {
 	})
 	n.reach = reach.NewMonitor(members.GossipPort{Mesh: n.mesh, List: n.members, Network: n.self.env.Gossip})
 	n.calls = members.NewCaller(&n.self.Node, n.mesh, n.members)
-	n.tenants.ConfirmWith(n.calls.ConfirmingWithUnheard())
+	n.tenants.ConfirmWith(n.calls.Confirming())
 	return nil
 }
 

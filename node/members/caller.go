@@ -109,17 +109,27 @@ func (c *Caller) CallSupported(ctx context.Context, service string, request []by
 	return RejectUnsupported(c.CallAll(ctx, service, request), c.members.Roster)
 }
 
-// Confirming returns the mesh as a wait sees it. It may be called before the mesh exists.
+// Confirming returns the mesh as a wait sees it. It may be called before the mesh exists. The unheard peers count as
+// failed members, so that a node that restarts during a partition does not confirm a change for the whole mesh.
 func (c *Caller) Confirming() confirm.Mesh {
+	started := time.Now()
 	return confirm.Mesh{
 		Node:   c.self,
 		Region: c.region,
 		Members: func() (all []confirm.Member) {
+			unheard := c.members.UnheardPeers() // first, so that a peer that joins meanwhile is not missed
 			for _, info := range c.members.All() {
 				if m := info.Member; m.Node && (m.Status == api.MemberAlive || m.Status == api.MemberFailed) {
 					all = append(all, confirm.Member{Name: m.Name, Region: m.Region, FailedAt: m.Failed})
 				}
 			}
+			for _, p := range c.members.mesh.Peers() {
+				isListed := func(m confirm.Member) bool { return m.Name == p.Name }
+				if slices.Contains(unheard, p.Name) && !slices.ContainsFunc(all, isListed) {
+					all = append(all, confirm.Member{Name: p.Name, Region: p.Region, FailedAt: started})
+				}
+			}
+			slices.SortFunc(all, func(a, b confirm.Member) int { return cmp.Compare(a.Name, b.Name) })
 			return all
 		},
 		Call: func(ctx context.Context, node, service string, request []byte) ([]byte, error) {
@@ -130,25 +140,4 @@ func (c *Caller) Confirming() confirm.Mesh {
 			return answer, err
 		},
 	}
-}
-
-// ConfirmingWithUnheard is like Confirming, but counts the unheard peers as failed members. A node that restarts
-// during a partition then does not confirm a change for the whole mesh.
-func (c *Caller) ConfirmingWithUnheard() confirm.Mesh {
-	started := time.Now()
-	mesh := c.Confirming()
-	listed := mesh.Members
-	mesh.Members = func() []confirm.Member {
-		unheard := c.members.UnheardPeers() // first, so that a peer that joins meanwhile is not missed
-		all := listed()
-		for _, p := range c.members.mesh.Peers() {
-			isListed := func(m confirm.Member) bool { return m.Name == p.Name }
-			if slices.Contains(unheard, p.Name) && !slices.ContainsFunc(all, isListed) {
-				all = append(all, confirm.Member{Name: p.Name, Region: p.Region, FailedAt: started})
-			}
-		}
-		slices.SortFunc(all, func(a, b confirm.Member) int { return cmp.Compare(a.Name, b.Name) })
-		return all
-	}
-	return mesh
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/meshgw/meshgw/test/poll"
 )
 
-func TestARestartedNodeDoesNotConfirmASignUpForItsAbsentPeer(t *testing.T) {
+func TestARestartedNodeDoesNotConfirmAChangeForItsAbsentPeer(t *testing.T) {
 	t.Parallel()
 	p := startPlatform(t, 2)
 	poll.Until(t, "the first node has saved its peer", func() bool {
@@ -28,5 +28,10 @@ func TestARestartedNodeDoesNotConfirmASignUpForItsAbsentPeer(t *testing.T) {
 	result, err := n.Admin.CreateTenant(t.Context(), "acme", api.TenantSignUp{Plan: "free"}, wait)
 	if err != nil || !slices.Equal(result.Wait.Late, []string{"n1"}) {
 		t.Errorf("got the wait %+v and the error %v, want n1 to be late", result.Wait, err)
+	}
+	waiting := n.Admin.WithWait(api.WaitOptions{Wait: "all", Timeout: wait.Timeout})
+	ban, err := waiting.Ban(t.Context(), api.BanRequest{CIDR: "192.0.2.1", For: "1m"})
+	if err != nil || !slices.Equal(ban.Wait.Late, []string{"n1"}) {
+		t.Errorf("got the ban %+v and the error %v, want n1 to be late", ban, err)
 	}
 }
