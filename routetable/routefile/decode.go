@@ -279,7 +279,7 @@ func (d *decoder) scalar(n *node, at *path, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.String:
 		// Copied, because the table is in memory for longer than the text of the file.
-		v.SetString(strings.Clone(n.text))
+		v.SetString(strings.Clone(storedText(n, at)))
 		if n.page != nil && at.isPageBody() {
 			v.SetString(*n.page)
 		}

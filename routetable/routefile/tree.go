@@ -34,6 +34,7 @@ type node struct {
 	shape        shape
 	isImplied    bool // the object is an upstream that a route defines by a URL
 	placeholders bool // text contains placeholders
+	isExpanded   bool // variables or files were inserted into text
 
 	page         *string // if not nil, replaces text in the body of an error page; see asPage
 	line, column int32
@@ -381,6 +382,7 @@ func (g *treeBuilder) setText(n *node, text string) {
 	}
 	g.grow(int(n.line), int(n.column), size{text: max(len(text), len(expanded))})
 	n.text = expanded
+	n.isExpanded = expanded != text
 	n.placeholders = placeholders
 	if strings.Contains(text, "${"+filePrefix) && strings.Contains(expanded, "${") {
 		page, _, _ := expand(text, g.env, asPage) // the error is already reported
