@@ -39,10 +39,13 @@ func (p proxy) Fetch(from *exchange.Exchange, upstream string, edit *routetable.
 	if u == nil || u.Protocol == routetable.TCP || p.server.access.HasUnknownRegions(from) {
 		return nil
 	}
+	if spec := from.Route.Spec; spec != nil && spec.Team != "" && from.Target == nil {
+		return nil // a team's upstream gets nothing of a request that may not have passed the guards of its area
+	}
 	if !from.Authenticated { // the request was rejected by its authentication or earlier, so no credential is verified
 		from.AuthHeaders = slices.Concat(from.Route.Auth.WithheldHeaders, credentials.Headers(from.Route.CompiledRoute))
 	}
-	from.AuthHeaders = slices.Concat(from.AuthHeaders, from.Table.IdentityHeaders(upstream))
+	from.AuthHeaders = slices.Concat(from.AuthHeaders, from.Table.IdentityHeaders(from.Route.CompiledRoute, upstream))
 	fields, _ := p.server.inheritedFields(from)
 	fields = slices.DeleteFunc(fields, func(f message.Field) bool { return isWithheld(from.Route, &f) })
 	sub := p.server.derive(from, stageIdentified, fields)

@@ -14,9 +14,36 @@ import (
 // an upstream of its own.
 //
 // Authorization and Cookie are left out, because they are the client's own credentials, which the upstream verifies.
+//
+// The routes of teams do not count. See TeamIdentityHeaders.
 func (t *Table) IdentityHeaders() map[string][]string {
+	return identityHeadersOf(t.outside.rules, t.services, func(u *CompiledUpstream) bool { return u.Spec.Team == "" })
+}
+
+// TeamIdentityHeaders is like IdentityHeaders, for the headers that the routes of a team set. They are withheld only on
+// that team's routes, because a team must not change how other requests are forwarded.
+func (t *Table) TeamIdentityHeaders(team string) map[string][]string {
+	if t.Team(team) == nil {
+		return nil
+	}
+	rules := t.teams.byName[team].rules
+	var upstreams []*CompiledUpstream
+	for _, r := range rules {
+		for _, name := range r.Spec.allUpstreams() {
+			if u := t.serviceByName[name]; u != nil && !slices.Contains(upstreams, u) {
+				upstreams = append(upstreams, u)
+			}
+		}
+	}
+	return identityHeadersOf(rules, upstreams, func(*CompiledUpstream) bool { return true })
+}
+
+// identityHeadersOf passes the headers of an upstream on to those that share an endpoint with it, if spreads holds for it.
+func identityHeadersOf(
+	rules []*CompiledRoute, upstreams []*CompiledUpstream, spreads func(*CompiledUpstream) bool,
+) map[string][]string {
 	all := map[string][]string{}
-	for _, r := range t.CompiledRoutes() {
+	for _, r := range rules {
 		names := slices.DeleteFunc(r.identityHeaders(), func(name string) bool {
 			return name == "authorization" || name == "cookie"
 		})
@@ -25,12 +52,14 @@ func (t *Table) IdentityHeaders() map[string][]string {
 		}
 	}
 	byEndpoint := map[string][]string{}
-	for _, upstream := range t.services {
-		for _, url := range upstream.urls {
-			addMissing(byEndpoint, url, all[upstream.Name])
+	for _, upstream := range upstreams {
+		if spreads(upstream) {
+			for _, url := range upstream.urls {
+				addMissing(byEndpoint, url, all[upstream.Name])
+			}
 		}
 	}
-	for _, upstream := range t.services {
+	for _, upstream := range upstreams {
 		for _, url := range upstream.urls {
 			addMissing(all, upstream.Name, byEndpoint[url])
 		}

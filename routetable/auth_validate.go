@@ -389,6 +389,13 @@ func (v *validator) scopes(at string, r *Route, scopes []string) {
 	if err := CheckScopes(scopes); err != nil {
 		v.errorf(at, "%v", err)
 	}
+	if r.Team == "" { // see usesOfIdentity
+		v.needsPlans(r, at)
+	}
+}
+
+// needsPlans checks a route whose api_key has scopes.
+func (v *validator) needsPlans(r *Route, at string) {
 	if len(r.Plans) == 0 {
 		v.errorf(at, "needs plans on the route, because only the keys of stored tenants have scopes")
 	}

@@ -44,22 +44,6 @@ func namesSemicolon(m Match) bool {
 		(hasSemicolon(m.PathRegex) && hasSemicolon(characterClass.ReplaceAllString(m.PathRegex, "")))
 }
 
-// compileGuards prepares the lookups of other spellings. changed has the routes that are in only one of the two tables.
-func (c *compiler) compileGuards(changed []*CompiledRoute) {
-	t := c.Table
-	t.guards = guard.Table[CompiledRoute]{
-		Routes:   t.rules,
-		Index:    &t.index,
-		Describe: func(r *CompiledRoute) *guard.Route[CompiledRoute] { return &r.protection },
-		Find: func(r guard.Request) *CompiledRoute {
-			hit, _ := t.Match((*Request)(&r))
-			return hit.Rule
-		},
-		FindBehindRedirect: func(r guard.Request) *CompiledRoute { return t.RouteBehindRedirect((*Request)(&r)) },
-	}
-	t.guards.Update(&c.old.guards, changed, older, t.ruleIndexLimit)
-}
-
 // hasGuards is a faster form of r.Spec.isProtected.
 func (r *CompiledRoute) hasGuards() bool { return r.protection.HasGuards() }
 
@@ -68,20 +52,23 @@ func (r *CompiledRoute) IsRestricted() bool { return r.protection.IsRestricted()
 
 // CaseHidesGuard reports whether ProtectedSpelling has a result. It does not allocate.
 func (t *Table) CaseHidesGuard(r *Request, rule *CompiledRoute) bool {
-	return t.guards.HidesGuard((*guard.Request)(r), &rule.protection)
+	return t.setOf(r, rule).guards.HidesGuard((*guard.Request)(r), &rule.protection)
 }
 
 // ProtectedSpelling returns the path whose guards or limits a request that has matched rule would get past, by the case
 // or the ending of its path. See guard.Table.Respell.
 func (t *Table) ProtectedSpelling(r *Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
-	if t.guards.IsPlain(rule.Index, r.Path) {
+	guards := &t.setOf(r, rule).guards
+	if guards.IsPlain(rule.Index, r.Path) {
 		return nil, false
 	}
-	return t.guards.Respell((*guard.Request)(r), &rule.protection)
+	path, canHandOver = guards.Respell((*guard.Request)(r), &rule.protection)
+	return path, canHandOver && t.staysInPlace(r, path)
 }
 
 // ProtectedPath is like ProtectedSpelling, for a path with parameters or a final line break. See
 // guard.Table.RespellLeniently.
 func (t *Table) ProtectedPath(r *Request, rule *CompiledRoute) (path []byte, canHandOver bool) {
-	return t.guards.RespellLeniently((*guard.Request)(r), &rule.protection)
+	path, canHandOver = t.setOf(r, rule).guards.RespellLeniently((*guard.Request)(r), &rule.protection)
+	return path, canHandOver && t.staysInPlace(r, path)
 }

@@ -47,7 +47,7 @@ func AppendContent(b []byte, kind, name string, data []byte) []byte {
 
 // isConditionKey reports whether a key of a route decides which requests it is for.
 func isConditionKey(key string) bool {
-	keys := []string{"name", "hosts", "match", "listeners", "encoded_slashes", "created", "precedence"}
+	keys := []string{"name", "hosts", "match", "listeners", "encoded_slashes", "created", "precedence", "team"}
 	return slices.Contains(keys, key)
 }
 

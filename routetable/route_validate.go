@@ -76,7 +76,9 @@ func (v *validator) route(r *Route) {
 	} else if r.Satisfy != "" && len(r.Auth) == 0 {
 		v.errorf("satisfy", "needs auth")
 	}
-	v.claimHeaders(r)
+	if r.Team == "" { // see usesOfIdentity
+		v.claimHeaders(r)
+	}
 	v.cors(r.CORS)
 	v.compress(r.Compress)
 	v.respond("respond", r.Respond)

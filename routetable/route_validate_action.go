@@ -252,6 +252,15 @@ func (v *validator) cache(r *Route) {
 	if !r.forwards() {
 		v.errorf("cache", "needs upstream or split, because only the responses of upstreams are stored")
 	}
+	if r.Team == "" { // see usesOfIdentity
+		v.cacheClaims(r)
+	}
+}
+
+func (v *validator) cacheClaims(r *Route) {
+	if r.Cache == nil {
+		return
+	}
 	isClaim := func(s string) bool { return strings.HasPrefix(s, cachespec.PerClaim+":") }
 	if i := slices.IndexFunc(r.Cache.Per, isClaim); i >= 0 && !r.suppliesClaims() {
 		v.warnf(

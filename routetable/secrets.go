@@ -147,6 +147,15 @@ func eachSecret(o Object, replace func(field, value string) string) {
 				secretHeaders("health_check.headers", *h.Headers, replace)
 			}
 		}
+	case *Team:
+		for i := range o.Areas {
+			r := o.Areas[i].asRoute(o)
+			at := check.Element("areas", i) + "."
+			routeSecrets(r, func(field, value string) string { return replace(at+field, value) })
+			if r.TLSAsk != o.Areas[i].TLSAsk { // other goroutines may read an object that is only searched
+				o.Areas[i].TLSAsk = r.TLSAsk
+			}
+		}
 	case *Tenant:
 		if id := o.Identify; id != nil && id.Value != "" {
 			id.Value = replace("identify.value", id.Value)

@@ -5,8 +5,6 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/internal/state/crdt"
-	"github.com/meshgw/meshgw/routetable/guard"
-	"github.com/meshgw/meshgw/routetable/match"
 )
 
 // Table is a compiled Spec. It is immutable and safe for concurrent use; callers must not
@@ -20,7 +18,9 @@ type Table struct {
 	tenants  []*CompiledTenant
 	access   CompiledAccess
 	trial    *Trial
-	teams    []*Team
+
+	declarations []*Team
+	teams        *compiledTeams // nil unless the table has a team, or a route with the key team
 
 	listeners []*Listener
 	// listenerHosts has an entry for each listener that does not serve all hosts alike.
@@ -35,12 +35,9 @@ type Table struct {
 	limitByName    map[string]*CompiledLimit
 	tenantBy       tenantIndex
 	queryKeys      map[string]bool // the query parameters from which rules read API keys
-	index          match.Index[CompiledRoute]
 
-	guards    guard.Table[CompiledRoute]
+	outside   routeSet // the routes that belong to no team
 	hasLogins bool
-
-	hasHTTPSOnlyRules bool // without such rules, a request behind a proxy that ends TLS is matched only once
 }
 
 // CompiledRoutes returns all rules, sorted by name.
@@ -163,6 +160,7 @@ func (rt RouteTenants) ifRecognized(t *CompiledTenant) *CompiledTenant {
 // Explanation says which route a request matches, why, and which routes nearly match.
 type Explanation struct {
 	Route  string   `json:"route,omitempty"` // empty = no route matches
+	Team   string   `json:"team,omitempty"`  // the team whose area contains the request
 	Stamp  string   `json:"stamp,omitempty"`
 	Broken string   `json:"broken,omitempty"` // reason if the route can only answer 503
 	Match  int      `json:"match"`            // index in the route's match list
@@ -184,13 +182,20 @@ const maxNear = 5
 // Explain returns the result of Match with reasons. It compares the request with every
 // match in the table, so it is too slow for the request path.
 func Explain(t *Table, r *Request) Explanation {
-	all := match.Explain(conditionsOf(t.rules), r.forMatch(), older)
-	e := Explanation{Prefix: -1}
+	at := t.placeOf(r)
+	all := t.evaluate(r, at)
+	e := Explanation{Team: t.TeamAt(r), Prefix: -1}
+	if len(all) > 0 && len(all[0].Failed) == 0 && t.confine(r, at, all[0].Of) == nil {
+		all[0].Failed = []string{"a path that is no spelling of a path in another area"}
+	}
+	if at.claim != nil && at.rival != nil {
+		e.Broken = t.teams.contested.Broken
+	}
 	if len(all) > 0 && len(all[0].Failed) == 0 {
 		best := all[0]
 		all = all[1:]
 		e.Route = best.Of.Name
-		e.Broken = best.Of.Broken
+		e.Broken = t.confine(r, at, best.Of).Broken
 		e.Match = best.Order
 		e.Why = best.Passed
 		e.Prefix = best.Prefix()

@@ -120,6 +120,13 @@ func knownPlans(all Objects) map[string]bool {
 			plans[plan] = true
 		}
 	}
+	for _, t := range all.Teams {
+		for i := range t.Areas {
+			for _, plan := range t.Areas[i].Plans {
+				plans[plan] = true
+			}
+		}
+	}
 	for _, t := range all.Tenants {
 		plans[t.Plan] = true
 	}
@@ -140,6 +147,12 @@ func (v *validator) tenantUpstreams(r *Route) {
 	})
 }
 
+func (v *validator) needsTenant(r *Route, key string) {
+	if len(r.Plans)+len(r.Tenants) == 0 {
+		v.errorf(key, "needs plans or tenants, so that every request has a tenant")
+	}
+}
+
 func (v *validator) upstreamMap(r *Route, key string, upstreams map[string]string, checkName func(field, name string)) {
 	if upstreams == nil || !v.Bounded(key, len(upstreams)) {
 		return
@@ -147,8 +160,8 @@ func (v *validator) upstreamMap(r *Route, key string, upstreams map[string]strin
 	if len(upstreams) == 0 {
 		v.errorf(key, "the map is empty: add an upstream, or remove the key")
 	}
-	if len(r.Plans)+len(r.Tenants) == 0 {
-		v.errorf(key, "needs plans or tenants, so that every request has a tenant")
+	if r.Team == "" { // see usesOfIdentity
+		v.needsTenant(r, key)
 	}
 	for _, name := range slices.Sorted(maps.Keys(upstreams)) {
 		checkName(key+"."+name, name)

@@ -36,6 +36,7 @@ func ValidatePart(part *Spec, all Objects) Problems { return newValidator().all(
 // limit+1 warnings. Use it to show problems to a user. It also warns of routes that can never respond,
 // and returns the errors of Table.OpenGuards and NginxCatchAlls.
 func ValidateFirst(spec *Spec, limit int) Problems {
+	spec = spec.withTeamKeys()
 	v := newValidator()
 	v.maxReported = limit
 	all := append(v.all(spec, spec.Objects()), NginxCatchAlls(spec)...)
@@ -54,7 +55,7 @@ func (v *validator) all(part *Spec, all Objects) Problems {
 	validateAll[Tenant](v, "tenants", part.Tenants, v.tenant)
 	validateAll[Access](v, "access", part.Access, v.access)
 	validateAll[Listener](v, "listeners", part.Listeners, v.listener)
-	validateAll[Team](v, "teams", part.Teams, func(*Team) {})
+	validateAll[Team](v, "teams", part.Teams, v.team)
 	if part.Trial != nil {
 		v.enter(settingTrial, part.Trial)
 		v.trial(part.Trial)
@@ -74,6 +75,7 @@ func ValidateCrossObject(all Objects) Problems {
 
 // table checks the references between objects.
 func (v *validator) table(all Objects) {
+	all = v.teams(all)
 	v.references(all)
 	v.identities(all.Tenants)
 	v.routeTimeouts(all)
@@ -104,6 +106,8 @@ func ValidateObject(o Object) Problems {
 		v.access(o)
 	case *Listener:
 		v.listener(o)
+	case *Team:
+		v.team(o)
 	case *Trial:
 		v.trial(o)
 	}

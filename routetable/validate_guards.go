@@ -16,7 +16,7 @@ import (
 // OpenGuards returns an error for each guard that does not hold because of a route of part that isChanged selects.
 // t is the table with part in it. warnings is the result of validating part.
 func (t *Table) OpenGuards(part *Spec, isChanged func(ID) bool, warnings Problems) Problems {
-	errs := t.guardWarnings(part, isChanged, warnings)
+	errs := append(t.guardWarnings(part, isChanged, warnings), t.bypassingAreas(part, isChanged)...)
 	for i := range errs {
 		errs[i].Severity = Error
 		if !NeedsExemption(errs[i].Name) {
@@ -44,9 +44,9 @@ func (t *Table) AllOpenGuards() Problems {
 	all := &Spec{Routes: make([]Route, len(t.rules))}
 	var warnings Problems
 	for i, r := range t.rules {
-		all.Routes[i] = *r.Spec
+		all.Routes[i] = *r.written
 		if r.hasGuards() {
-			warnings = append(warnings, ValidateObject(r.Spec)...)
+			warnings = append(warnings, ValidateObject(r.written)...)
 		}
 	}
 	found := t.guardWarnings(all, everyObject, warnings)
@@ -113,8 +113,18 @@ func (t *Table) Bypassed(part *Spec, isChanged func(ID) bool) (warnings Problems
 // Bypasses finds the routes that serve requests of a protected route without one of its guards, and do not name it in
 // exempt_from. isChanged must hold for one route of each pair.
 func (t *Table) Bypasses(isChanged func(*CompiledRoute) bool) []guard.Finding[CompiledRoute] {
-	return t.guards.Audit(isChanged, t.someListenersOf)
+	if t.teams == nil {
+		return t.outside.guards.Audit(isChanged, t.someListenersOf)
+	}
+	found := t.bypassesInTeams(isChanged)
+	if slices.ContainsFunc(t.outside.rules, isChanged) {
+		found = append(found, t.outside.guards.Audit(isChanged, t.someListenersOf)...)
+	}
+	return found
 }
+
+// OpenAreas returns the findings of OpenGuards about all areas of t, as warnings of their teams without a field.
+func (t *Table) OpenAreas() Problems { return t.bypassingAreas(nil, everyObject) }
 
 // someListenersOf returns the names of the first HTTP listeners that serve a host.
 func (t *Table) someListenersOf(host string) []string {

@@ -20,7 +20,7 @@ func (v *validator) references(all Objects) {
 		upstream := func(field, name string) {
 			if !upstreams.contains(name) && name != "" {
 				v.at("routes", i, r)
-				hint := upstreams.suggest(name)
+				hint := upstreams.suggestTo(r, name)
 				if strings.Contains(name, "://") {
 					hint = ": define it in upstreams, and write its name here"
 				}
@@ -47,7 +47,7 @@ func (v *validator) references(all Objects) {
 		for j, name := range r.Limits {
 			if !limits.contains(name) {
 				v.at("routes", i, r)
-				v.crossErrorf(check.Element("limits", j), "limit %q does not exist%s", name, limits.suggest(name))
+				v.crossErrorf(check.Element("limits", j), "limit %q does not exist%s", name, limits.suggestTo(r, name))
 			} else if described[name] {
 				v.at("routes", i, r)
 				v.crossErrorf(
@@ -61,7 +61,7 @@ func (v *validator) references(all Objects) {
 			for j, name := range names {
 				if !tenants.contains(name) {
 					v.at("routes", i, r)
-					v.crossErrorf(check.Element(field, j), "tenant %q does not exist%s", name, tenants.suggest(name))
+					v.crossErrorf(check.Element(field, j), "tenant %q does not exist%s", name, tenants.suggestTo(r, name))
 				}
 			}
 		}
@@ -176,6 +176,15 @@ func (n nameSet) suggest(word string) string {
 	if !ok && len(n.suggestions) < maxCached {
 		suggestion = DidYouMean(word, n.known)
 		n.suggestions[word] = suggestion
+	}
+	return suggestion
+}
+
+// suggestTo is like suggest, but tells a team's route only of the team's own objects.
+func (n nameSet) suggestTo(r *Route, word string) string {
+	suggestion := n.suggest(word)
+	if r.Team != "" && !strings.Contains(suggestion, `"`+r.Team+".") {
+		return ""
 	}
 	return suggestion
 }

@@ -201,7 +201,7 @@ func (a *Automatic) Connect(mesh Mesh) { a.mesh = mesh }
 // SetTable replaces the routes whose hosts get certificates. They include the routes of the table's listeners with
 // tls.auto.
 func (a *Automatic) SetTable(table *routetable.Table) {
-	a.setNames(newNames(a.selected, table.CompiledRoutes(), table.Listeners()...))
+	a.setNames(newNames(a.selected, table.DeclaredRoutes(), table.Listeners()...))
 }
 
 func (a *Automatic) setNames(n *names) {

@@ -20,6 +20,10 @@ type Table[R any] struct {
 	// FindBehindRedirect is like Find, but skips a redirect on the listener http if a proxy has ended TLS.
 	FindBehindRedirect func(Request) *R
 
+	// First may have routes that come before all of Routes, whatever their hosts are. It must have been updated. Update
+	// adds its routes to Routes and Index. Audit cannot be used then.
+	First *Table[R]
+
 	foldedIndex match.Index[R] // finds the route of a path in lower case, ignoring the case of the routes
 	checks      []check        // by Route.Index
 	initials    initials       // of all restricted paths
@@ -42,6 +46,11 @@ func (t *Table[R]) Update(old *Table[R], changed []*R, older match.Older[R], ind
 	t.foldedIndex = *t.Index
 	if slices.ContainsFunc(t.Routes, func(r *R) bool { return t.Describe(r).hasCapitals() }) {
 		t.foldedIndex = old.foldedIndex.Update(t.foldedConditions(t.Routes), t.foldedConditions(changed), older)
+	}
+	if t.First != nil {
+		t.Routes = slices.Concat(t.First.Routes, t.Routes)
+		t.Index = new(t.First.Index.Then(t.Index))
+		t.foldedIndex = t.First.foldedIndex.Then(new(t.foldedIndex))
 	}
 	t.checks = make([]check, indexLimit)
 

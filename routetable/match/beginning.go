@@ -16,6 +16,14 @@ func foldedBeginning(parsed *syntax.Regexp) (beginning string, extendsSegment bo
 	return text.String(), next != nil && next.Op == syntax.OpCharClass && !hasSlash(next.Rune)
 }
 
+// FixedBeginning returns what Match.Beginning would return for a pattern, without compiling it.
+func FixedBeginning(pattern string) (beginning string) {
+	if parsed, err := syntax.Parse(pattern, syntax.Perl); err == nil {
+		beginning, _ = foldedBeginning(parsed)
+	}
+	return beginning
+}
+
 // writeBeginning writes the fixed text with which re begins. It returns the part of re that follows the text, or nil if
 // re consists only of that text.
 func writeBeginning(text *strings.Builder, re *syntax.Regexp) (next *syntax.Regexp) {

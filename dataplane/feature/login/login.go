@@ -216,7 +216,8 @@ func (f *logins) prepare(table, onTrial *routetable.Table) {
 		if t == nil {
 			continue
 		}
-		for _, rule := range t.CompiledRoutes() {
+		// The areas come first, so that no team's route decides which hosts have logins, or which is the first.
+		for _, rule := range slices.Concat(t.AreaRoutes(), t.CompiledRoutes()) {
 			for c := range f.clientsOf(rule) {
 				sources[c.source] = true
 			}

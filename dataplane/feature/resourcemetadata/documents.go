@@ -29,7 +29,7 @@ type document struct {
 func documentsOf(table *routetable.Table) documents {
 	all := documents{}
 	byAudience := map[string]*document{}
-	for _, rule := range table.CompiledRoutes() {
+	for _, rule := range table.DeclaredRoutes() {
 		for i := range rule.Auth {
 			resource, ok := routetable.ProtectedResourceOf(&rule.Auth[i])
 			if !ok {

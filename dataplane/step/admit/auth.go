@@ -160,7 +160,7 @@ func (a *Access) checkWithFeature(x *exchange.Exchange, method *live.AuthMethod)
 	var refusal *authError
 	if claim := routetable.TenantClaimOf(method.Auth); claim != "" {
 		refusal = a.useClaimedTenant(x, x.Claims, claim)
-	} else if earlier == nil && x.Claims != nil && x.Tenant == tenant {
+	} else if earlier == nil && x.Claims != nil && x.Tenant == tenant && !x.Route.IsTeamsMethod(method.Auth) {
 		refusal = tenantFromClaims(x, x.Claims)
 	}
 	if refusal != nil {
@@ -310,12 +310,14 @@ func (a *Access) admitToken(x *exchange.Exchange, method *routetable.Auth, t *au
 		return e
 	}
 	claims := rules.TrustedClaims(t)
-	if spec.TenantClaim == "" {
-		if e := tenantFromClaims(x, claims); e != nil {
-			return e
-		}
-	} else if e := a.useClaimedTenant(x, claims, spec.TenantClaim); e != nil {
-		return e
+	var refusal *authError
+	if spec.TenantClaim != "" {
+		refusal = a.useClaimedTenant(x, claims, spec.TenantClaim)
+	} else if !x.Route.IsTeamsMethod(method) { // a team's own issuer could otherwise act as any tenant
+		refusal = tenantFromClaims(x, claims)
+	}
+	if refusal != nil {
+		return refusal
 	}
 	x.AcceptToken(t, &rules)
 	return nil

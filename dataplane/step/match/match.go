@@ -64,7 +64,7 @@ func (m *Matcher) match(x *exchange.Exchange) bool {
 	hit, ok := m.find(x, p)
 	switch {
 	case ok:
-	case len(p.Compiled.CompiledRoutes()) == 0:
+	case p.Compiled.IsEmpty():
 		again := message.Append(nil, "retry-after", []byte("1"))
 		return x.Result.Reject(problem.Error{
 			Code:   problem.NoRoute,
