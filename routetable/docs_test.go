@@ -32,6 +32,13 @@ func (b *block) anchor() string { return "#" + strings.ReplaceAll(b.title(), "."
 
 func (b *block) exampleFile() string { return examplesDir + strings.Join(b.path, ".") + ".yaml" }
 
+// sameAs returns the section of a block whose keys are described on the page of the block first.
+func (b *block) sameAs(first *block) string {
+	places := joinWith(append([]string{"`" + b.title() + "`"}, b.aliases...), "and")
+	const format = "The keys of %s are the same as [in `%s`](%[2]s.md%s).\n\n"
+	return fmt.Sprintf(format, places, first.path[0], first.anchor())
+}
+
 func keyOf(f reflect.StructField) string {
 	key, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 	return key
@@ -195,6 +202,7 @@ func sections(t *testing.T, blocks []*block, comments map[string]string) string 
 	t.Helper()
 	link := func(_ string, inner reflect.Type) string { return blockOfType(blocks, inner).anchor() }
 	var page strings.Builder
+	all := allBlocks()
 	introduce := func(b *block) {
 		page.WriteString(comments[b.typ.Name()])
 		if len(b.aliases) > 0 {
@@ -208,6 +216,10 @@ func sections(t *testing.T, blocks []*block, comments map[string]string) string 
 		for _, b := range blocks[1:] {
 			if slices.ContainsFunc(fields, func(f reflect.StructField) bool { return keyOf(f) == b.path[1] }) {
 				fmt.Fprintf(&page, "%s `%s`\n\n", strings.Repeat("#", len(b.path)+extraDepth), b.title())
+				if first := blockOfType(all, b.typ); first.path[0] != b.path[0] { // an earlier page describes it
+					fmt.Fprintf(&page, "%s```yaml\n%s```\n\n", b.sameAs(first), readExample(t, b))
+					continue
+				}
 				introduce(b)
 				fmt.Fprintf(&page, "%s\n", keyTable(b.typ, orderedFields(b.typ), comments, link))
 			}
