@@ -109,6 +109,16 @@ func IsPlaceholder(name string) bool {
 		(isClaim && isClaimName(claim))
 }
 
+// PlaceholderWithDots returns the placeholder that name spells with underscores, such as client.ip for client_ip, or "".
+func PlaceholderWithDots(name string) string {
+	for _, variable := range variables() {
+		if strings.ReplaceAll(variable, ".", "_") == name {
+			return variable
+		}
+	}
+	return ""
+}
+
 // IsPagePlaceholder reports whether ${name} is filled in in the body of an error page.
 func IsPagePlaceholder(name string) bool { return slices.Contains(pageVariables(), name) }
 

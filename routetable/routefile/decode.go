@@ -3,7 +3,6 @@ package routefile
 import (
 	"cmp"
 	"encoding"
-	"maps"
 	"math"
 	"reflect"
 	"slices"
@@ -106,7 +105,12 @@ func (d *decoder) value(n *node, at *path, v reflect.Value) {
 		want = list
 	}
 	if n.shape != want {
-		hint := cmp.Or(d.bareKeyHint(n, v.Type()), noKeysHint(n, at))
+		hint := cmp.Or(
+			d.bareKeyHint(n, v.Type()),
+			noKeysHint(n, at),
+			d.switchHint(n, at, v.Type()),
+			inlineObjectHint(n, at, v.Type()),
+		)
 		d.report(n, at, "expected %s, got %s%s", expected(v.Type()), n.shape, hint)
 		return
 	}
@@ -140,8 +144,7 @@ func (d *decoder) structure(n *node, at *path, v reflect.Value) {
 		f := indexOfField(fields, k.text)
 		if f < 0 {
 			if len(d.problems) <= maxProblems {
-				hint := cmp.Or(d.misplacedKeyHint(n, i, v.Type()), suggestion(k.text, fields))
-				d.report(k, under, "unknown key %q%s", k.text, hint)
+				d.report(k, under, "unknown key %q%s", k.text, d.unknownKeyHint(n, i, v.Type()))
 			}
 			continue
 		}
@@ -254,17 +257,6 @@ func isNumber(t reflect.Type) bool {
 	return false
 }
 
-func suggestion(key string, fields []field) string {
-	known := make(map[string]struct{}, len(fields))
-	for _, f := range fields {
-		known[f.name] = struct{}{}
-	}
-	if hint := routetable.DidYouMean(key, known); hint != "" || len(known) == 0 {
-		return hint
-	}
-	return ": expected one of " + strings.Join(slices.Sorted(maps.Keys(known)), ", ")
-}
-
 func (d *decoder) stringMap(n *node, at *path, v reflect.Value) {
 	m := reflect.MakeMap(v.Type())
 	for i, k := range n.keys {
@@ -282,6 +274,9 @@ func (d *decoder) scalar(n *node, at *path, v reflect.Value) {
 		v.SetString(strings.Clone(storedText(n, at)))
 		if n.page != nil && at.isPageBody() {
 			v.SetString(*n.page)
+		}
+		if at.isLimitName() && new(writtenRate).UnmarshalText([]byte(n.text)) == nil {
+			d.report(n, at, "expected the name of a limit, got %q%s", n.text, limitCure)
 		}
 		if n.placeholders && !at.takesPlaceholders() {
 			d.report(
@@ -309,7 +304,7 @@ func (d *decoder) scalar(n *node, at *path, v reflect.Value) {
 			return
 		}
 	}
-	d.report(n, at, "expected %s, got %q", expected(v.Type()), n.text)
+	d.report(n, at, "expected %s, got %q%s", expected(v.Type()), n.text, inlineObjectHint(n, at, v.Type()))
 }
 
 // parseBool accepts the booleans of YAML 1.2. Ansible and Python write True.

@@ -2,6 +2,7 @@ package routefile
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -63,8 +64,9 @@ func expand(
 		}
 		if env == nil {
 			return "", false, fmt.Errorf(
-				"${%s}: the gateway does not read environment variables for files sent through the API. Insert the value first",
+				"${%s}: the gateway does not read environment variables for files sent through the API. Insert the value first%s",
 				name,
+				placeholderHint(name),
 			)
 		}
 		value, set := env(name)
@@ -80,15 +82,23 @@ func expand(
 }
 
 func unsetError(name string) error {
+	cure := fmt.Sprintf(": set it, or give a default with ${%s:-default}", name)
+	return fmt.Errorf("environment variable %s is not set%s", name, cmp.Or(placeholderHint(name), cure))
+}
+
+// placeholderHint returns the end of an error about an environment variable whose name resembles a placeholder, or "".
+func placeholderHint(name string) string {
 	if v, found := foreign.VariableIn("$" + name); found && v.Placeholder != "" {
-		return fmt.Errorf(
-			"environment variable %s is not set: if you mean the variable of %s, write ${%s}",
-			name,
-			v.Proxy,
-			v.Placeholder,
-		)
+		return fmt.Sprintf(": if you mean the variable of %s, write ${%s}", v.Proxy, v.Placeholder)
 	}
-	return fmt.Errorf("environment variable %s is not set: set it, or give a default with ${%s:-default}", name, name)
+	meant := routetable.PlaceholderWithDots(name)
+	if v, found := foreign.VariableIn("{" + name + "}"); meant == "" && found && name == strings.ToLower(name) {
+		meant = v.Placeholder
+	}
+	if meant == "" {
+		return ""
+	}
+	return fmt.Sprintf(": if you mean the placeholder, write ${%s}", meant)
 }
 
 // fileValue returns the text in the file of a reference, without the line breaks at its end.

@@ -232,10 +232,7 @@ func (f *File) collect(root *node) routetable.Problems {
 				"include":   {},
 				ownersKey:   {},
 			})
-			if meant == "" {
-				meant = ": keys for your own values begin with " + extension
-			}
-			d.report(k, nil, "unknown key %q%s", k.text, meant)
+			d.report(k, nil, "unknown key %q%s", k.text, cmp.Or(settingHint(k.text), meant, d.topLevelHint(k.text)))
 		case value.shape == null:
 		case k.text == trialKey:
 			d.trial(f, k, value)

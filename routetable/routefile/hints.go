@@ -1,9 +1,12 @@
 package routefile
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/meshgw/meshgw/routetable"
 )
@@ -49,6 +52,61 @@ func (d *decoder) bareKeyHint(n *node, t reflect.Type) string {
 		return fmt.Sprintf(": write {%s: {}} instead of %[1]s", n.text)
 	}
 	return fmt.Sprintf(": write {%s: ...} instead of %[1]s", n.text)
+}
+
+// switchHint is for true or false in place of a block of type t, as in compress: true.
+func (d *decoder) switchHint(n *node, at *path, t reflect.Type) string {
+	if n.shape != scalar || at == nil || at.key == "" || t.Kind() != reflect.Struct {
+		return ""
+	}
+	switch strings.ToLower(n.text) {
+	case "true", "on", "yes":
+		return d.emptyBlockHint(at, t)
+	case "false", "off", "no":
+		if d.hasKey(t, "enabled") {
+			return fmt.Sprintf(": write %s: {enabled: false}", at.key)
+		}
+		return ": remove the key if you do not need it"
+	}
+	return ""
+}
+
+// inlineObjectHint is for a limit or a list of endpoints that is written where a route expects a name.
+func inlineObjectHint(n *node, at *path, t reflect.Type) string {
+	switch {
+	case at == nil:
+	case at.key == "upstream" && t.Kind() == reflect.String && n.shape != null:
+		return endpointsCure
+	case at.key == "limits" && t == reflect.TypeFor[[]string]() && n.shape == mapping,
+		at.isLimitName() && t.Kind() == reflect.String && n.shape == mapping,
+		at.key == "rate_limits" && t.Kind() == reflect.Bool:
+		return limitCure
+	}
+	return ""
+}
+
+// isLimitName reports whether p is an element of the limits of a route or an area.
+func (p *path) isLimitName() bool {
+	return p != nil && p.key == "" && p.above != nil && p.above.key == "limits" && p.above.above != nil
+}
+
+// unknownKeyHint is for the unknown key at index i of a block of type t. If nothing else helps, it lists the keys.
+func (d *decoder) unknownKeyHint(block *node, i int, t reflect.Type) string {
+	key := block.keys[i].text
+	known := map[string]struct{}{}
+	for _, f := range d.fieldsOf(t) {
+		known[f.name] = struct{}{}
+	}
+	hint := cmp.Or(
+		guessedKeyHint(key, t),
+		d.misplacedKeyHint(block, i, t),
+		routetable.DidYouMean(key, known),
+		d.otherBlockHint(key, t),
+	)
+	if hint != "" || len(known) == 0 {
+		return hint
+	}
+	return ": expected one of " + strings.Join(slices.Sorted(maps.Keys(known)), ", ")
 }
 
 // misplacedKeyHint is for the unknown key at index i of a block of type t. The key may belong in a route's match, or be
