@@ -32,7 +32,7 @@ func TestAnObjectSilencesOnlyItsOwnWarningsOfThatName(t *testing.T) {
 upstreams:
   - {name: u, ignore_warnings: [no-endpoints]}
 limits:
-  - {name: l, rate: 1/m, ignore_warnings: [rate-without-burst]}
+  - {name: l, rate: 1/m, ignore_warnings: [rate-without-burst, unused-limit]}
 routes:
   - {name: a, hosts: [a.test, a.test], match: [{methods: []}], respond: {status: 200}, ignore_warnings: [duplicate]}
   - {name: b, hosts: [b.test, b.test], respond: {status: 200}, ignore_warnings: [duplicates]}

@@ -14,7 +14,8 @@ import (
 const (
 	limitCure = ": define the limit at the top level, as in limits: [{name: api, rate: 10/s}], " +
 		"and name it in the route, as in limits: [api]"
-	endpointsCure = `: define the upstream at the top level, as in upstreams: [{name: app, endpoints: ["http://a", "http://b"]}], ` +
+	endpointsCure = `: define the upstream at the top level, as in ` +
+		`upstreams: [{name: app, endpoints: ["http://a", "http://b"]}], ` +
 		"and name it in the route, as in upstream: app"
 )
 
