@@ -109,7 +109,8 @@ func IsPlaceholder(name string) bool {
 		(isClaim && isClaimName(claim))
 }
 
-// PlaceholderWithDots returns the placeholder that name spells with underscores, such as client.ip for client_ip, or "".
+// PlaceholderWithDots returns the placeholder that name spells with underscores, such as client.ip for client_ip.
+// It returns "" if there is none.
 func PlaceholderWithDots(name string) string {
 	for _, variable := range variables() {
 		if strings.ReplaceAll(variable, ".", "_") == name {

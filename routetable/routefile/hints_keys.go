@@ -36,11 +36,11 @@ func guessesIn(t reflect.Type) []guess {
 			{"upstreams endpoints servers backends targets", endpointsCure},
 			{"domain domains hostname hostnames server_name", ": write hosts: [example.com]"},
 			{"paths prefix location", ": write match: {path_prefix: /PATH}"},
-			{"headers", ": change headers with request_headers or response_headers, or test them in match: {headers: ...}"},
+			{"headers", ": write request_headers or response_headers to change them, or match: {headers: ...}"},
 			{"gzip encode compression", ": write compress: {}"},
 			{"root file_server static", ": write files: {dir: DIRECTORY}"},
 			{"websocket websockets", ": WebSocket works without any key"},
-			{"healthcheck health_checks", ": write health_check in the route's upstream, at the top level under upstreams"},
+			{"healthcheck health_checks", ": write health_check in an upstream, under upstreams"},
 		}
 	case reflect.TypeFor[routetable.Rewrite]():
 		return []guess{{"strip_prefix strip_path strip", stripsPrefix}}
@@ -52,7 +52,7 @@ func guessesIn(t reflect.Type) []guess {
 		}
 	case reflect.TypeFor[routetable.Limit]():
 		return []guess{
-			{"requests per period window interval unit average", ": write the amount with its period, as in rate: 100/m"},
+			{"requests per period window interval unit", ": write the amount per period, as in rate: 100/m"},
 			{"routes", ": each route names its limits, as in limits: [api]"},
 		}
 	}
@@ -75,7 +75,8 @@ func (d *decoder) otherBlockHint(key string, t reflect.Type) string {
 	upstream := reflect.TypeFor[routetable.Upstream]()
 	switch {
 	case t == route && d.hasKey(upstream, key):
-		return fmt.Sprintf(": it belongs in an upstream, as in upstreams: [{name: app, endpoints: [URL], %s: ...}]", key)
+		const format = ": it belongs in an upstream, as in upstreams: [{name: app, endpoints: [URL], %s: ...}]"
+		return fmt.Sprintf(format, key)
 	case t == reflect.TypeFor[routetable.Match]() && d.hasKey(route, key):
 		return ": it belongs in the route, beside match"
 	}
@@ -95,7 +96,8 @@ func (d *decoder) otherBlockHint(key string, t reflect.Type) string {
 }
 
 func (d *decoder) hasKey(t reflect.Type, key string) bool {
-	return t.Kind() == reflect.Struct && t != reflect.TypeFor[routetable.Rate]() && indexOfField(d.fieldsOf(t), key) >= 0
+	isBlock := t.Kind() == reflect.Struct && t != reflect.TypeFor[routetable.Rate]()
+	return isBlock && indexOfField(d.fieldsOf(t), key) >= 0
 }
 
 // settingHint is for a top-level key that is, or sounds like, a setting of the node.
@@ -106,8 +108,9 @@ func settingHint(key string) string {
 		return settings + ", such as --http :8080. A route file can open further ports with listeners"
 	case "tls", "ssl", "acme", "certificates":
 		return settings + ", such as --tls auto or --tls-cert FILE"
-	case "admin", "data_dir", "dns", "drain", "envoys", "files_root", "forwarded", "gossip", "log", "logging", "mesh_tls",
-		"node", "proxy_protocol", "routes_file", "shedding", "socket_dir", "tracing", "trusted_proxies":
+	case "admin", "data_dir", "dns", "drain", "envoys", "files_root", "forwarded", "gossip", "log",
+		"logging", "mesh_tls", "node", "proxy_protocol", "routes_file", "shedding", "socket_dir", "tracing",
+		"trusted_proxies":
 		return settings
 	}
 	return ""
