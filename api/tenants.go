@@ -29,6 +29,15 @@ type Tenant struct {
 
 	// The changes of the plan and of the own quotas that have not begun yet, ordered by time.
 	Pending []PendingChange `json:"pending,omitempty"`
+
+	// The last 20 keys that were revoked within 90 days, the latest first. Only `GET /v1/tenants/{name}` lists them.
+	RevokedKeys []RevokedTenantKey `json:"revoked_keys,omitempty"`
+}
+
+// RevokedTenantKey describes an API key that no longer works.
+type RevokedTenantKey struct {
+	Name    string    `json:"name"`    // The name that the key had.
+	Revoked time.Time `json:"revoked"` // When the key was revoked.
 }
 
 // OwnQuota replaces the amounts of a monthly limit for one tenant, whatever its plan is.

@@ -37,6 +37,7 @@ type index struct {
 	accounts    map[string]*account
 	rescoped    map[hash]routetable.KeyScopes // the former scopes of keys; see followScopes
 	lastRevoked map[keyName]hash              // lets a revocation be repeated
+	revokedOf   map[string][]hash             // the keys of revoked, by tenant
 	tenants     int                           // the number of accounts with a tenant
 	plans       map[string]int                // the number of tenants by plan
 	groups      placement.Counts
@@ -96,6 +97,7 @@ func newIndex(values *owned.Map, now func() time.Time) *index {
 		accounts:    map[string]*account{},
 		rescoped:    map[hash]routetable.KeyScopes{},
 		lastRevoked: map[keyName]hash{},
+		revokedOf:   map[string][]hash{},
 		plans:       map[string]int{},
 		groups:      placement.Counts{},
 		restricted:  map[string]int{},
@@ -258,8 +260,8 @@ func (x *index) loadRevocation(entry string, sum hash) {
 	r, version := x.read(entry)
 	x.lookupMu.Lock()
 	defer x.lookupMu.Unlock()
-	if old, ok := x.revoked[sum]; ok && x.lastRevoked[old.keyName] == sum {
-		delete(x.lastRevoked, old.keyName)
+	if old, ok := x.revoked[sum]; ok {
+		x.forgetRevocation(old, sum)
 	}
 	if version == 0 {
 		delete(x.revoked, sum)
@@ -268,6 +270,19 @@ func (x *index) loadRevocation(entry string, sum hash) {
 	name := keyName{r.tenant, r.keyName}
 	x.revoked[sum] = revocation{name, r.time}
 	x.lastRevoked[name] = sum
+	if r.tenant != "" {
+		x.revokedOf[r.tenant] = append(x.revokedOf[r.tenant], sum)
+	}
+}
+
+func (x *index) forgetRevocation(old revocation, sum hash) {
+	if x.lastRevoked[old.keyName] == sum {
+		delete(x.lastRevoked, old.keyName)
+	}
+	x.revokedOf[old.tenant] = slices.DeleteFunc(x.revokedOf[old.tenant], func(other hash) bool { return other == sum })
+	if len(x.revokedOf[old.tenant]) == 0 {
+		delete(x.revokedOf, old.tenant)
+	}
 }
 
 // loadTenant follows a change of an entry that ends with NAME/ID.

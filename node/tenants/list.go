@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/meshgw/meshgw/api"
 )
@@ -43,7 +44,27 @@ func (s *Store) Tenant(name string) (api.Tenant, error) {
 	if a == nil {
 		return api.Tenant{}, unknownTenant(name, tables)
 	}
-	return s.index.describe(a), nil
+	t := s.index.describe(a)
+	t.RevokedKeys = s.index.revokedKeys(name, t.Created)
+	return t, nil
+}
+
+// maxRevokedKeys is enough to show which key a client may still be sending.
+const maxRevokedKeys = 20
+
+// revokedKeys returns the latest revocations of a tenant. Those before its creation belong to an earlier tenant with
+// the same name.
+func (x *index) revokedKeys(tenant string, created time.Time) (all []api.RevokedTenantKey) {
+	for _, sum := range x.revokedOf[tenant] {
+		r := x.revoked[sum]
+		if at := timeOf(r.time); !at.Before(created) && !r.hasEnded(x.now()) {
+			all = append(all, api.RevokedTenantKey{Name: r.key, Revoked: at})
+		}
+	}
+	slices.SortFunc(all, func(a, b api.RevokedTenantKey) int {
+		return cmp.Or(b.Revoked.Compare(a.Revoked), strings.Compare(a.Name, b.Name))
+	})
+	return all[:min(len(all), maxRevokedKeys)]
 }
 
 // namesAfter returns the sorted names of the tenants that come after a name, which need not exist.
