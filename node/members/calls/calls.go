@@ -72,7 +72,7 @@ func Decode[T any](results []Result) (answers []Answer[T], unanswered []api.Unan
 		if r.Err != nil {
 			unanswered = append(
 				unanswered,
-				api.Unanswered{Node: r.Node, Reason: r.Err.Error(), Code: failureCode(r.Err)},
+				api.Unanswered{Node: r.Node, Reason: failureText(r.Err), Code: failureCode(r.Err)},
 			)
 			continue
 		}

@@ -20,6 +20,15 @@ type relayedError struct {
 
 func (e relayedError) Error() string { return e.text }
 
+// failureText describes the error of a call. The socket's error says nothing useful about a node that accepts the
+// connection and then stays silent.
+func failureText(err error) string {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Timeout() && op.Op != "dial" {
+		return "no answer in time, so the node may be frozen, overloaded or cut off"
+	}
+	return err.Error()
+}
+
 // failureCode returns the api.Unanswered.Code for the error of a call.
 func failureCode(err error) string {
 	if relayed, ok := errors.AsType[relayedError](err); ok {

@@ -190,7 +190,7 @@ func ServeRelay(question []byte, now func() time.Time, call Call) ([]byte, error
 	for i, r := range results {
 		relayed[i] = relayedResult{Data: r.Data, Sent: answered.Sub(r.Sent), Received: answered.Sub(r.Received)}
 		if r.Err != nil {
-			relayed[i].Err = r.Err.Error()
+			relayed[i].Err = failureText(r.Err)
 			relayed[i].Code = failureCode(r.Err)
 			relayed[i].Late = errors.Is(r.Err, context.DeadlineExceeded)
 		}
