@@ -47,6 +47,7 @@ func (s *slot) forTrend() trend.Slot {
 // Trends returns the shares of failed, rejected and slow requests of each route. changesOf returns the recent changes of
 // a route, newest first, and must not use t.
 func (t *Traffic) Trends(now time.Time, changesOf func(route string) []trend.Change) []trend.Route {
+	hanging := t.Hanging(now)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	filling := map[string]trend.Slot{}
@@ -55,5 +56,13 @@ func (t *Traffic) Trends(now time.Time, changesOf func(route string) []trend.Cha
 			filling[route] = all[t.slot.Load()].forTrend()
 		}
 	}
-	return t.trends.Report(now, filling, changesOf)
+	routes := t.trends.Report(now, filling, changesOf)
+	for i := range routes {
+		routes[i].Hanging = hanging[routes[i].Name]
+		delete(hanging, routes[i].Name)
+	}
+	for name, n := range hanging { // none of their requests has ended lately
+		routes = append(routes, trend.Route{Name: name, Hanging: n})
+	}
+	return routes
 }

@@ -33,6 +33,9 @@ type trouble struct {
 	rejected []*routeShares // the routes whose requests are rejected since a change
 	rescued  []*routeShares // the routes that had an outage before their requests went to other endpoints
 
+	// unserved has the services of t whose requests fail, even if another trouble has the findings about that.
+	unserved []string
+
 	lostRegion string // set if the loss of this region is the cause
 }
 
@@ -64,7 +67,7 @@ func (t *trouble) kind() string {
 	case t.lostRegion != "" || len(t.services()) == 0 || t.has(api.FindingHarmfulChange, "node_shedding"):
 		return ""
 	case t.has(api.FindingRequestsFailing, "region_failing", "upstream_down"),
-		t.has("upstream_overloaded", "endpoint_hanging"):
+		t.has("upstream_overloaded", "endpoint_hanging", requestsHanging):
 		return servicesFailing
 	case t.has("upstream_slow"):
 		return servicesSlow
@@ -165,7 +168,22 @@ func (r Survey) troubles(checks []api.Check, routes []*routeShares) []*trouble {
 		}
 	}
 	rest := slices.DeleteFunc(sorter.all, lost.claimTrouble)
-	return append(lost.troubles(), r.mergeServices(rest)...)
+	all := append(lost.troubles(), r.mergeServices(rest)...)
+	markUnserved(all, routes)
+	return all
+}
+
+func markUnserved(all []*trouble, routes []*routeShares) {
+	isUnserved := map[string]bool{}
+	for _, route := range routes {
+		_, isFailing := route.Failing()
+		if isFailing && route.FailureRate() > 0 {
+			isUnserved[cmp.Or(route.failedUpstream(), route.Upstream)] = true
+		}
+	}
+	for _, t := range all {
+		t.unserved = slices.DeleteFunc(t.services(), func(name string) bool { return !isUnserved[name] })
+	}
 }
 
 // problemsAndEffects returns all problems, followed by the findings that are notes only because a problem explains them.
@@ -178,7 +196,7 @@ func problemsAndEffects(checks []api.Check) (all []api.Finding) {
 	}
 	for _, c := range checks {
 		for _, f := range c.Notes {
-			isAboutUpstream := c.Name == api.CheckUpstreams && f.Upstream != ""
+			isAboutUpstream := c.Name == api.CheckUpstreams && f.Upstream != "" && f.Code != requestsHanging
 			if isAboutUpstream || f.Code == api.FindingRequestsFailing || f.Code == "upstream_slow" {
 				all = append(all, f)
 			}

@@ -101,7 +101,8 @@ func (r Survey) headline(t *trouble, incident api.Incident) string {
 // state judges by the latest requests, because a finding counts failures for five minutes.
 func (t *trouble) state() string {
 	harms := func(f api.Finding) bool { return f.Harms }
-	if t.failureRate() > 0 || t.slowRate() > 0 || slices.ContainsFunc(t.findings, harms) {
+	isUnserved := len(t.unserved) > 0 && len(t.unserved) == len(t.services())
+	if isUnserved || t.failureRate() > 0 || t.slowRate() > 0 || slices.ContainsFunc(t.findings, harms) {
 		return api.IncidentHarming
 	}
 	remains := func(f api.Finding) bool {
@@ -162,6 +163,8 @@ func (t *trouble) outcome(incident api.Incident) string {
 	switch {
 	case incident.FailedPerSecond > 0:
 		return "; " + t.rateText(incident)
+	case len(t.unserved) > 0:
+		return "; requests for " + joinSome(t.unserved) + " fail"
 	case incident.State == api.IncidentContained && len(t.services()) > 0:
 		return "; their requests are still served"
 	}

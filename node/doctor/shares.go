@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -19,6 +20,48 @@ type routeShares struct {
 
 	failedIn map[string]uint64      // the failed requests by the region in which they have failed
 	byRegion map[string]trend.Tally // the last minute, by the region of the node
+	latest   map[string]trend.Route // only Latest and Hanging, by the region of the node
+	hangsAt  []string               // the nodes at which requests hang
+}
+
+// latestSeconds is the mean length of trend.Route.Latest, which includes the slot that is being filled.
+const latestSeconds = 11
+
+// Failing is like trend.Route.Failing, but also finds what the grid of the status page shows in red: failures that have
+// only just begun, and those of a small region's clients.
+func (s *routeShares) Failing() (window trend.Tally, isProblem bool) {
+	window, isProblem = s.Route.Failing()
+	if now := s.failingNow(); !isProblem && now.IsFailing() {
+		return now, true
+	}
+	return window, isProblem
+}
+
+// FailureRate is like trend.Route.FailureRate, but agrees with the grid of the status page if the latest requests
+// clearly fail, or clearly succeed.
+func (s *routeShares) FailureRate() float64 {
+	rate := s.Route.FailureRate()
+	if now := s.failingNow(); now.IsFailing() {
+		return cmp.Or(rate, float64(now[trend.Failed])/latestSeconds)
+	}
+	worst, _ := s.Failing()
+	expectedFailures := float64(s.Latest[trend.All]) * worst.Share(trend.Failed)
+	if s.Latest[trend.Failed] == 0 && expectedFailures >= 2*trend.MinRequests {
+		return 0
+	}
+	return rate
+}
+
+// failingNow returns the latest requests of the regions in which a high share of them has failed. Among hundreds of
+// routes, some reach that share by chance in ten seconds, so it must be exceeded by three standard deviations.
+func (s *routeShares) failingNow() (sum trend.Tally) {
+	for _, region := range s.latest {
+		tolerated := trend.MinShare * float64(region.Latest[trend.All])
+		if region.Latest.IsFailing() && float64(region.Latest[trend.Failed]) >= tolerated+3*math.Sqrt(tolerated) {
+			sum.Add(region.Latest)
+		}
+	}
+	return sum
 }
 
 // collectShares adds up the requests of all nodes. The routes are ordered by name.
@@ -32,6 +75,7 @@ func (r Survey) collectShares() []*routeShares {
 					nodes:    map[trend.Kind][]string{},
 					failedIn: map[string]uint64{},
 					byRegion: map[string]trend.Tally{},
+					latest:   map[string]trend.Route{},
 				}
 			}
 			routes[t.Name].add(a.Node, a.Region, t)
@@ -98,6 +142,14 @@ func (s *routeShares) add(node, region string, t *trend.Route) {
 	s.Merge(t)
 	if window, _ := t.Failing(); window.Share(trend.Failed) >= trend.MinShare {
 		s.failedIn[cmp.Or(t.Outage.Region, region)] += window[trend.Failed]
+	} else if t.Latest.Share(trend.Failed) >= trend.MinShare {
+		s.failedIn[cmp.Or(t.Outage.Region, region)] += t.Latest[trend.Failed]
+	}
+	latest := s.latest[region]
+	latest.Merge(&trend.Route{Latest: t.Latest, Hanging: t.Hanging})
+	s.latest[region] = latest
+	if t.Hanging > 0 {
+		s.hangsAt = append(s.hangsAt, node)
 	}
 	minute := s.byRegion[region]
 	minute.Add(t.Minute)

@@ -45,7 +45,7 @@ func symptomOf(status string) symptom {
 
 func (t *trouble) symptomOfEndpoints() symptom {
 	switch {
-	case t.has("endpoint_hanging"):
+	case t.has("endpoint_hanging", requestsHanging):
 		return doesNotAnswer
 	case t.has("upstream_down", "upstream_overloaded"):
 		return cannotBeReached

@@ -20,11 +20,13 @@ type unhealthyEndpoint struct{ upstream, region, url string }
 // upstreams reports endpoints that are out of service.
 func (r Survey) upstreams(routes []*routeShares) api.Check {
 	u := r.collectUpstreams()
-	c := api.Check{Name: api.CheckUpstreams, Summary: u.summary(r)}
+	c := api.Check{Name: api.CheckUpstreams}
+	hanging, fewHanging := r.hangingRequests(routes)
 	found := slices.Concat(
 		u.overloaded(),
 		r.failingRegions(),
 		r.hangingEndpoints(),
+		hanging,
 		u.down(routes),
 		u.outOfService(),
 		r.reuseFailures(),
@@ -38,8 +40,9 @@ func (r Survey) upstreams(routes []*routeShares) api.Check {
 			c.Findings = append(c.Findings, f)
 		}
 	}
+	c.Summary = u.summary(r, len(c.Findings) > 0)
 	drains := slices.Concat(r.drainedRegions(), r.reported("endpoint_drained"))
-	c.Notes = slices.Concat(drains, c.Notes, u.withoutFailover(), r.withoutChecks())
+	c.Notes = slices.Concat(drains, c.Notes, fewHanging, u.withoutFailover(), r.withoutChecks())
 	return c
 }
 
@@ -153,7 +156,7 @@ func (all *upstreamReports) causesOf(s unhealthyEndpoint) string {
 	return joinSome(texts)
 }
 
-func (all *upstreamReports) summary(r Survey) string {
+func (all *upstreamReports) summary(r Survey, hasProblems bool) string {
 	upstreams := len(all.names)
 	endpoints := 0
 	bad := 0
@@ -170,7 +173,11 @@ func (all *upstreamReports) summary(r Survey) string {
 	if bad > 0 {
 		return fmt.Sprintf("%d of %s unhealthy", bad, prose.Count(endpoints, "endpoint"))
 	}
-	return fmt.Sprintf("%s, %s, all healthy", prose.Count(upstreams, "upstream"), prose.Count(endpoints, "endpoint"))
+	counts := prose.Count(upstreams, "upstream") + ", " + prose.Count(endpoints, "endpoint")
+	if hasProblems {
+		return counts
+	}
+	return counts + ", all healthy"
 }
 
 // overloaded reports upstreams whose requests are rejected though they have endpoints in service.

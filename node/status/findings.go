@@ -10,6 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/text/printable"
+	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/node/doctor"
 	"github.com/meshgw/meshgw/node/machine"
 )
@@ -20,7 +21,7 @@ func (rep *Reporter) ownFindings() []api.Finding {
 	return slices.Concat(
 		rep.Reloads.problems().findings(node),
 		rep.diskProblems().findings(node),
-		emptyRegionFindings(rep.emptyRegions()),
+		emptyRegionFindings(rep.emptyRegions(), rep.stoppedNodes()),
 		featureFindings(node, rep.FeatureProblems()),
 		rep.untrustedProxyFindings(node),
 	)
@@ -178,7 +179,19 @@ func (rep *Reporter) emptyRegions() (all []emptyRegion) {
 	return all[:min(len(all), maxFailures)]
 }
 
-func emptyRegionFindings(regions []emptyRegion) (all []api.Finding) {
+// stoppedNodes returns the names of the nodes that have left the mesh in good order, by region.
+func (rep *Reporter) stoppedNodes() map[string][]string {
+	stopped := map[string][]string{}
+	for _, m := range rep.Gossip.Members() {
+		if m.Node && m.Status == api.MemberLeft {
+			stopped[m.Region] = append(stopped[m.Region], m.Name)
+		}
+	}
+	return stopped
+}
+
+// emptyRegionFindings suspects a mistake in the name of a region, unless that region has stopped nodes.
+func emptyRegionFindings(regions []emptyRegion, stopped map[string][]string) (all []api.Finding) {
 	for _, e := range regions {
 		objects := e.Kind + " " + e.Name
 		if e.Objects > 1 {
@@ -186,11 +199,16 @@ func emptyRegionFindings(regions []emptyRegion) (all []api.Finding) {
 		}
 		next := "meshgw routes get # save it, correct the region, then: meshgw routes apply FILE;" +
 			" or start a node with that --region"
+		what := objects + ": " + e.Reason
+		if names := stopped[e.Region]; len(names) > 0 {
+			const format = "all nodes of region %s have stopped (%s), which affects %s: start a node there"
+			what = fmt.Sprintf(format, e.Region, prose.List(slices.Sorted(slices.Values(names)), 6), objects)
+			next = "meshgw status # if the region is closed for good, remove it from the routes"
+		}
 		if e.Kind == kindEndpointSet {
 			next = "meshgw endpoint-set remove " + printable.ShellWord(e.Name) +
 				" --region " + printable.ShellWord(e.Region) + " # only if the region will never have nodes again"
 		}
-		what := objects + ": " + e.Reason
 		all = append(all, api.Finding{Code: "region_without_nodes", What: what, Region: e.Region, Next: next})
 	}
 	return all

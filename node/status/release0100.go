@@ -187,7 +187,7 @@ func (s sentFacts) current() doctor.Facts {
 		members.InitialKeyringFindings(u.InitialKeyring),
 		routes.UnverifiedFindings(s.Unverified),
 		secrets.Findings(s.UnusableSecrets),
-		emptyRegionFindings(empty),
+		emptyRegionFindings(empty, nil),
 		featureFindings(f.Node, s.FeatureProblems),
 	)
 	return f

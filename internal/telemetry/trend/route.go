@@ -13,6 +13,10 @@ type Route struct {
 	Upstream string `json:"upstream,omitempty"` // empty unless the route has exactly one upstream
 	TCP      bool   `json:"tcp,omitempty"`
 
+	// Hanging counts the requests that are waiting much longer than usual. A Tracker does not know them.
+	Hanging uint64 `json:"hanging,omitzero"`
+
+	Latest Tally `json:"latest,omitzero"` // the last 10 seconds, as on the status page; nodes of 0.10.0 omit it
 	Moment Tally `json:"moment,omitzero"` // the last 20 seconds
 	Minute Tally `json:"minute,omitzero"`
 	Period Tally `json:"period,omitzero"` // the last five minutes
@@ -30,6 +34,8 @@ func (r *Route) Merge(o *Route) {
 	r.Name = o.Name
 	r.Upstream = cmp.Or(r.Upstream, o.Upstream)
 	r.TCP = r.TCP || o.TCP
+	r.Hanging += o.Hanging
+	r.Latest.Add(o.Latest)
 	r.Moment.Add(o.Moment)
 	r.Minute.Add(o.Minute)
 	r.Period.Add(o.Period)
@@ -81,7 +87,15 @@ func (r *Route) RejectsMore() (usual Tally, hasRisen bool) {
 	return usual, r.Minute.hasRisen(usual, Rejected, certain)
 }
 
-// Trouble returns the highest recent share of failed, rejected or slow requests.
+// WithHanging returns the latest requests, as if those that hang had failed just now.
+func (r *Route) WithHanging() Tally {
+	all := r.Latest
+	all.Add(Tally{All: r.Hanging, Failed: r.Hanging})
+	return all
+}
+
+// Trouble returns the highest recent share of failed, hanging, rejected or slow requests.
 func (r *Route) Trouble() float64 {
-	return max(r.Period.Share(Failed), r.Minute.Share(Failed), r.Minute.Share(Rejected), r.Minute.Share(Slow))
+	failed := max(r.Period.Share(Failed), r.Minute.Share(Failed), r.WithHanging().Share(Failed))
+	return max(failed, r.Minute.Share(Rejected), r.Minute.Share(Slow))
 }

@@ -16,6 +16,7 @@ const ChangeWindow = 10 * time.Minute
 // The lengths of windows, in slots.
 const (
 	onset  = int(6 * time.Second / SlotLength)
+	latest = int(10 * time.Second / SlotLength)
 	moment = int(20 * time.Second / SlotLength)
 	minute = int(time.Minute / SlotLength)
 	period = 5 * minute
@@ -181,6 +182,7 @@ func (t *Tracker) Report(now time.Time, filling map[string]Slot, changesOf func(
 	for name, line := range lines {
 		r := Route{
 			Name:    name,
+			Latest:  line.since(t.slot - latest),
 			Moment:  line.since(t.slot - moment),
 			Minute:  line.since(t.slot - minute),
 			Period:  line.since(t.slot - period),
