@@ -23,6 +23,8 @@ type EndpointRates struct {
 	Latency       float64 `json:"latency_ms"`     // The mean time until the response header of a successful request, in milliseconds. It is 0 if no request has succeeded in the period.
 	TotalRequests uint64  `json:"total_requests"` // The number of requests since the endpoint was added. A node that restarts counts from 0 again.
 	TotalErrors   uint64  `json:"total_errors"`   // The number of errors in the same time.
+
+	Hanging int `json:"hanging,omitzero"` // The number of requests that wait at the endpoint, if it has answered none for five seconds while requests for its upstream hang.
 }
 
 // EndpointTraffic returns what the node or, if mesh is set, all nodes have sent to the endpoints of the given upstreams.

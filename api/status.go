@@ -225,6 +225,7 @@ const (
 	TroubleOutOfService  = "out_of_service"
 	TroubleRejecting     = "rejecting"
 	TroubleFailingRegion = "failing_region"
+	TroubleFailing       = "failing"
 	TroubleImpaired      = "impaired"
 	TroubleWhileDrained  = "unhealthy_while_drained"
 	TroubleNone          = "none"
@@ -256,7 +257,7 @@ type Endpoint struct {
 	Reason   string    `json:"reason,omitempty"` // The reason for the state.
 	Inflight int       `json:"inflight"`         // The number of requests in progress from this node.
 
-	Trouble string `json:"trouble,omitempty"` // `out_of_service` if the endpoint should get requests but is unhealthy, or `unhealthy_while_drained` if it is unhealthy and has the weight 0. It is absent if the endpoint is healthy, asleep, starting or a standby.
+	Trouble string `json:"trouble,omitempty"` // `out_of_service` if the endpoint should get requests but is unhealthy, `unhealthy_while_drained` if it is unhealthy and has the weight 0, or `failing` if it is in service but its region fails its requests. It is absent otherwise, and for an endpoint that is asleep, starting or a standby.
 
 	RuledOutBy string `json:"ruled_out_by,omitempty"` // What has taken the endpoint out of service for its whole region: `health_check` or `breaker`. It is absent in other cases.
 	Failure    string `json:"failure,omitempty"`      // The `reason` without the mechanism and the node that have found the failure.

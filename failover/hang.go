@@ -37,6 +37,15 @@ func (e *Endpoint) PilesUp(now time.Time) bool {
 	return e.waiting.Load() >= pileUpRequests && e.silentFor(now) >= pileUpAfter
 }
 
+// Unanswered returns how many requests wait for a response header, if the endpoint has sent none for at least d.
+// Otherwise it returns zero.
+func (e *Endpoint) Unanswered(now time.Time, d time.Duration) int {
+	if e.silentFor(now) < d {
+		return 0
+	}
+	return int(e.waiting.Load())
+}
+
 // silentFor returns how long requests have been waiting without a response to any of them.
 func (e *Endpoint) silentFor(now time.Time) time.Duration {
 	if !e.HasWaiting() {

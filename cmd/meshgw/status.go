@@ -92,7 +92,22 @@ func showStatus(ctx context.Context, w io.Writer, client *api.Client, format str
 	if err != nil {
 		return err
 	}
+	addTrafficTrouble(status.Upstreams, quickEndpointTraffic(ctx, client, len(mesh.Members)))
 	return printStatus(w, status, mesh, envoys)
+}
+
+// quickEndpointTraffic returns the requests of the whole mesh. If that is large or slow to respond, it returns those of
+// the node, because the status must stay quick during an outage. The result is empty if the node refuses.
+func quickEndpointTraffic(ctx context.Context, client *api.Client, members int) api.EndpointTraffic {
+	if members <= mostMembers {
+		within, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		if traffic, err := client.EndpointTraffic(within, true); err == nil {
+			return traffic
+		}
+	}
+	traffic, _ := client.EndpointTraffic(ctx, false)
+	return traffic
 }
 
 // redraw repeats show until ctx ends. It prints errors and continues, except for the

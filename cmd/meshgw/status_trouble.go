@@ -3,10 +3,12 @@ package main
 import (
 	"cmp"
 	"io"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/telemetry/trend"
 	"github.com/meshgw/meshgw/internal/text/prose"
 	"github.com/meshgw/meshgw/node/status"
 )
@@ -18,6 +20,7 @@ const (
 	outOfService trouble = iota
 	rejecting
 	failingRegion
+	failingRequests
 	impaired
 	noTrouble
 )
@@ -52,6 +55,8 @@ func rankOf(reported string) trouble {
 		return rejecting
 	case api.TroubleFailingRegion:
 		return failingRegion
+	case api.TroubleFailing, troubleHanging:
+		return failingRequests
 	case api.TroubleImpaired:
 		return impaired
 	}
@@ -66,6 +71,41 @@ func addMissingTrouble(upstreams []api.Upstream) {
 	for i := range upstreams {
 		if upstreams[i].Trouble == "" {
 			status.MarkTrouble(&upstreams[i])
+		}
+	}
+}
+
+// troubleHanging is the trouble of an endpoint at which requests hang. Only addTrafficTrouble sets it.
+const troubleHanging = "hanging"
+
+// addTrafficTrouble marks the endpoints that are in service although the requests of the mesh fail or hang there, as
+// the status page does.
+func addTrafficTrouble(upstreams []api.Upstream, traffic api.EndpointTraffic) {
+	addMissingTrouble(upstreams)
+	troubles := map[[3]string]string{}
+	for _, e := range traffic.Endpoints {
+		var requests trend.Tally
+		requests[trend.All] = uint64(math.Round(e.RPS * traffic.Seconds))
+		requests[trend.Failed] = uint64(math.Round(e.Errors * traffic.Seconds))
+		switch key := [3]string{e.Upstream, e.URL, e.Region}; {
+		case e.Hanging > 0:
+			troubles[key] = troubleHanging
+		case requests.IsFailing():
+			troubles[key] = api.TroubleFailing
+		}
+	}
+	for i := range upstreams {
+		u := &upstreams[i]
+		for j := range u.Endpoints {
+			e := &u.Endpoints[j]
+			found := troubles[[3]string{u.Name, e.URL, e.Region}]
+			if found == "" || !e.Healthy || e.Weight == 0 {
+				continue
+			}
+			e.Trouble = found
+			if upstreamTrouble(*u) > failingRequests {
+				u.Trouble = api.TroubleFailing
+			}
 		}
 	}
 }
@@ -108,6 +148,7 @@ func printUpstreamTrouble(w io.Writer, upstreams []api.Upstream) {
 	printTrouble(w, "upstream", " with no endpoint in service", names[outOfService])
 	printTrouble(w, "upstream", " with too little capacity", names[rejecting])
 	printTrouble(w, "upstream", " with a failing region", names[failingRegion])
+	printTrouble(w, "upstream", " with failing or hanging endpoints", names[failingRequests])
 	printTrouble(w, "upstream", " with some endpoints out of service", names[impaired])
 }
 

@@ -25,15 +25,15 @@ func showUpstream(ctx context.Context, w io.Writer, client *api.Client, name, fo
 	case format == "json":
 		return printJSON(w, all[i])
 	}
+	traffic, trafficErr := client.EndpointTraffic(ctx, true, name)
+	addTrafficTrouble(all, traffic)
 	t := newTable(w)
-	addMissingTrouble(all)
 	printUpstreams(t, all[i:i+1], time.Now())
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	traffic, err := client.EndpointTraffic(ctx, true, name)
-	if err != nil {
-		return err
+	if trafficErr != nil {
+		return trafficErr
 	}
 	printf(w, "\n")
 	return printEndpointTraffic(w, traffic)
@@ -101,6 +101,8 @@ func state(e api.Endpoint, now time.Time) string {
 		return "sessions only"
 	case e.Weight == 0:
 		return "drained"
+	case endpointTrouble(e) == failingRequests:
+		return withAge(e.Trouble, e.Since, e.Reason, now)
 	case e.Healthy:
 		return withAge("healthy", e.Since, e.Reason, now)
 	case e.State == "asleep", e.State == "starting", e.State == "standby":

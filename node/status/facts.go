@@ -170,7 +170,7 @@ func factsOfUpstream(
 	}
 	for _, e := range u.Endpoints {
 		sick.Total[e.Region]++
-		if e.Trouble != "" {
+		if e.Trouble != "" && e.Trouble != api.TroubleFailing {
 			e.Verdicts = nil // each node reports its own
 			sick.Bad = append(sick.Bad, e)
 		}

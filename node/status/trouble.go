@@ -14,6 +14,9 @@ func MarkTrouble(u *api.Upstream) {
 	for i := range u.Endpoints {
 		e := &u.Endpoints[i]
 		e.Trouble = endpointTrouble(e)
+		if isInService(*e) && isFailing(u.Regions, e.Region) {
+			e.Trouble = api.TroubleFailing
+		}
 		hasOutage = hasOutage || e.Trouble == api.TroubleOutOfService
 	}
 	switch {
@@ -30,6 +33,20 @@ func MarkTrouble(u *api.Upstream) {
 	}
 }
 
+// HangingUpstreams returns the upstreams of the routes whose requests hang at this node.
+func (rep *Reporter) HangingUpstreams() (names []string) {
+	table := rep.Routes.Table()
+	for route := range rep.Observability.Traffic.Hanging(rep.Self.Now()) {
+		if rule := table.CompiledRoute(route); rule != nil {
+			for _, target := range rule.Targets {
+				names = append(names, target.Upstream.Name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 func endpointTrouble(e *api.Endpoint) string {
 	switch {
 	case e.Healthy, e.State == dataplane.Asleep, e.State == dataplane.Starting, e.State == stateStandby:
@@ -38,6 +55,12 @@ func endpointTrouble(e *api.Endpoint) string {
 		return api.TroubleWhileDrained
 	}
 	return api.TroubleOutOfService
+}
+
+// isFailing reports whether a region fails its requests. After a failover its endpoints get too few requests to show
+// that themselves.
+func isFailing(regions []api.RegionShare, region string) bool {
+	return slices.ContainsFunc(regions, func(r api.RegionShare) bool { return r.Failing && r.Region == region })
 }
 
 func isInService(e api.Endpoint) bool { return e.Healthy && e.Weight > 0 }

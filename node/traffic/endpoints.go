@@ -34,7 +34,8 @@ type Endpoints func(visit func(upstream, region string, e *failover.Endpoint))
 // EndpointConfig is what the reports need of their node.
 type EndpointConfig struct {
 	Endpoints Endpoints
-	Members   func() int // returns the number of members of the mesh
+	Hanging   func() []string // returns the upstreams of the routes whose requests hang at this node; may be nil
+	Members   func() int      // returns the number of members of the mesh
 	CallAll   calls.Caller
 }
 
@@ -65,6 +66,8 @@ type endpointCounts struct {
 	Seconds   float64 `json:"seconds"` // length of the window, which is shorter after a start
 	Endpoints []count `json:"endpoints"`
 	Omitted   int     `json:"omitted,omitzero"` // endpoints beyond query.Most
+
+	Hanging []string `json:"hanging,omitempty"` // see EndpointConfig.Hanging
 }
 
 // Serve answers calls of EndpointService.
@@ -73,7 +76,15 @@ func (r *EndpointReports) Serve(request []byte) ([]byte, error) {
 	if err := json.Unmarshal(request, &q); err != nil {
 		return nil, err
 	}
-	return json.Marshal(r.counter.counts(q))
+	return json.Marshal(r.counts(q))
+}
+
+func (r *EndpointReports) counts(q query) endpointCounts {
+	counts := r.counter.counts(q)
+	if r.cfg.Hanging != nil {
+		counts.Hanging = r.cfg.Hanging()
+	}
+	return counts
 }
 
 // EndpointTraffic returns the traffic of the endpoints of the given upstreams, or of all upstreams if none is given.
@@ -83,7 +94,7 @@ func (r *EndpointReports) EndpointTraffic(
 	upstreams []string,
 ) (api.EndpointTraffic, error) {
 	if !mesh {
-		return sum([]endpointCounts{r.counter.counts(query{upstreams, maxCounts})}, []api.Unanswered{}), nil
+		return sum([]endpointCounts{r.counts(query{upstreams, maxCounts})}, []api.Unanswered{}), nil
 	}
 	request, err := json.Marshal(query{upstreams, max(minNodeShare, maxCounts/max(1, r.cfg.Members()))})
 	if err != nil {
@@ -97,7 +108,11 @@ func (r *EndpointReports) EndpointTraffic(
 func sum(nodes []endpointCounts, unanswered []api.Unanswered) api.EndpointTraffic {
 	t := api.EndpointTraffic{Nodes: len(nodes), Endpoints: []api.EndpointRates{}, Unanswered: unanswered}
 	sums := map[key]*meshCount{}
+	hangs := map[string]bool{}
 	for _, n := range nodes {
+		for _, upstream := range n.Hanging {
+			hangs[upstream] = true
+		}
 		t.Seconds = max(t.Seconds, n.Seconds)
 		t.Incomplete = t.Incomplete || n.Omitted > 0
 		for _, c := range n.Endpoints {
@@ -109,7 +124,11 @@ func sum(nodes []endpointCounts, unanswered []api.Unanswered) api.EndpointTraffi
 		}
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(sums), key.compare) {
-		t.Endpoints = append(t.Endpoints, sums[k].rates())
+		rates := sums[k].rates()
+		if !hangs[k.Upstream] { // a long wait is usual for this upstream
+			rates.Hanging = 0
+		}
+		t.Endpoints = append(t.Endpoints, rates)
 	}
 	return t
 }
@@ -124,6 +143,7 @@ type meshCount struct {
 // add adds the count of a node whose window has the given length. A server error whose body is then cut off counts as
 // two errors, so the errors are capped.
 func (m *meshCount) add(c count, seconds float64) {
+	m.Hanging += c.Unanswered
 	m.TotalRequests += c.TotalRequests
 	m.TotalErrors += min(c.TotalErrors, c.TotalRequests)
 	if seconds < telemetry.SlotLength.Seconds() {

@@ -38,12 +38,16 @@ type count struct {
 	Latency       time.Duration `json:"latency,omitzero"`  // the sum
 	TotalRequests uint64        `json:"total_requests"`
 	TotalErrors   uint64        `json:"total_errors,omitzero"`
+
+	Unanswered int `json:"unanswered,omitzero"` // the waiting requests, if the endpoint has been silent for long
 }
 
 // samples are the latest totals of one address of an endpoint, oldest first.
 type samples struct {
 	key    key
 	totals [slots + 1]failover.Totals
+
+	unanswered int // as in count
 }
 
 // counter turns the totals of this node's endpoints into counts of the last window. It is safe for concurrent use.
@@ -56,13 +60,16 @@ type counter struct {
 // sample records the current totals, and forgets the endpoints that no longer exist.
 func (c *counter) sample(endpoints Endpoints) {
 	type reading struct {
-		key    key
-		totals failover.Totals
+		key        key
+		totals     failover.Totals
+		unanswered int
 	}
+	now := time.Now()
 	readings := map[*failover.Endpoint]reading{}
 	endpoints(func(upstream, region string, e *failover.Endpoint) {
-		if totals := e.Totals(); totals.Attempts > 0 {
-			readings[e] = reading{key{upstream, e.URL(), region}, totals}
+		unanswered := e.Unanswered(now, telemetry.HangsAfter)
+		if totals := e.Totals(); totals.Attempts > 0 || unanswered > 0 {
+			readings[e] = reading{key{upstream, e.URL(), region}, totals, unanswered}
 		}
 	})
 
@@ -80,6 +87,7 @@ func (c *counter) sample(endpoints Endpoints) {
 			c.addresses[e] = s
 		}
 		s.key = r.key
+		s.unanswered = r.unanswered
 		copy(s.totals[:], s.totals[1:])
 		s.totals[slots] = r.totals
 	}
@@ -102,7 +110,7 @@ func (c *counter) counts(q query) endpointCounts {
 	c.mu.Unlock()
 
 	busiest := slices.SortedFunc(maps.Values(sums), func(a, b count) int {
-		return cmp.Or(cmp.Compare(b.Requests, a.Requests), a.compare(b.key))
+		return cmp.Or(cmp.Compare(b.Unanswered, a.Unanswered), cmp.Compare(b.Requests, a.Requests), a.compare(b.key))
 	})
 	kept := min(len(busiest), max(q.Most, 0))
 	return endpointCounts{Seconds: seconds, Endpoints: busiest[:kept], Omitted: len(busiest) - kept}
@@ -112,6 +120,7 @@ func (c count) add(s *samples) count {
 	first := s.totals[0]
 	last := s.totals[slots]
 	c.key = s.key
+	c.Unanswered += s.unanswered
 	c.Requests += last.Attempts - first.Attempts
 	c.Errors += last.Errors - first.Errors
 	c.Measured += last.Measured - first.Measured
