@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"sync"
 	"time"
@@ -14,9 +13,9 @@ import (
 )
 
 const (
-	maxStreams         = 64               // one for each open status page
+	maxStreams         = 64               // all status pages together count as one
 	streamWriteTimeout = 10 * time.Second // for one write; slower clients are disconnected
-	heartbeatInterval  = time.Second      // between comments, by which the status page notices a frozen node
+	heartbeatInterval  = time.Second      // between comments, by which a client notices a frozen node
 	refreshTimeout     = 10 * time.Second
 )
 
@@ -31,9 +30,14 @@ type broadcaster struct {
 	latest      map[string][]byte  // JSON by topic
 	stopRefresh context.CancelFunc // stops the refresh loops; nil = none are running
 	draining    bool
+
+	version   int64            // grows with each change of latest
+	changedAt map[string]int64 // the version of each topic's last change
+	polled    *stream          // keeps the topics refreshed for clients that poll; nil if none has lately
+	pollsEnd  *time.Timer      // removes polled
 }
 
-// stream is one open status page. It gets the latest data of each topic that has changed,
+// stream is one client that follows the events. It gets the latest data of each topic that has changed,
 // and may skip older data.
 type stream struct {
 	changed       chan struct{}
@@ -46,6 +50,8 @@ func newBroadcaster(topics []topic) *broadcaster {
 		firstStream: make(chan struct{}, 1),
 		streams:     map[*stream]struct{}{},
 		latest:      map[string][]byte{},
+		version:     time.Now().UnixMicro(), // above the versions that a page has from before a restart
+		changedAt:   map[string]int64{},
 	}
 }
 
@@ -139,6 +145,8 @@ func (l *broadcaster) publish(topic string, data []byte) {
 		return
 	}
 	l.latest[topic] = data
+	l.version++
+	l.changedAt[topic] = l.version
 	for s := range l.streams {
 		s.changedTopics[topic] = true
 		loop.Wake(s.changed)
@@ -160,6 +168,10 @@ func (l *broadcaster) endStreams() {
 func (l *broadcaster) add() *stream {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.addLocked()
+}
+
+func (l *broadcaster) addLocked() *stream {
 	if l.draining || len(l.streams) >= maxStreams {
 		return nil
 	}
@@ -180,6 +192,9 @@ func (l *broadcaster) remove(s *stream) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.streams, s)
+	if s == l.polled {
+		l.polled = nil
+	}
 	if len(l.streams) == 0 && l.stopRefresh != nil {
 		l.stopRefresh()
 	}
@@ -191,18 +206,22 @@ func (l *broadcaster) takeEvents(s *stream) (events []byte, ended bool) {
 	defer l.mu.Unlock()
 	for _, t := range l.topics {
 		if s.changedTopics[t.name] {
-			events = fmt.Appendf(events, "event: %s\ndata: %s\n\n", t.name, l.latest[t.name])
+			events = appendEvent(events, t.name, l.latest[t.name])
 		}
 	}
 	clear(s.changedTopics)
 	return events, l.draining
 }
 
-// live streams the events of all topics, or with ?page=1 those of the status page.
+// live streams the events of all topics, or with ?page=1 those of the status page. With ?after=ID it returns
+// only the events that are ready.
 func (s *Server) live(r *request) (any, error) {
 	from := s.liveEvents
 	if r.Query.Text("page") == "1" {
 		from = s.pageEvents
+	}
+	if r.Query.Has("after") {
+		return from.poll(r.Query.Text("after"))
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.stream(w, r, from) }), nil
 }
@@ -212,7 +231,7 @@ func (s *Server) stream(w http.ResponseWriter, r *http.Request, from *broadcaste
 	mine := from.add()
 	if mine == nil {
 		w.Header().Set("Retry-After", "10")
-		const format = "too many open status pages (limit %d): close one and try again"
+		const format = "too many open event streams (limit %d): close one and try again"
 		writeError(w, api.NewProblem(http.StatusServiceUnavailable, format, maxStreams))
 		return
 	}

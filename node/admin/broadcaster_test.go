@@ -87,7 +87,7 @@ func TestStreamsAreCappedAndMakeRoomAgain(t *testing.T) {
 		open = append(open, s)
 	}
 	s := openStream(t, url)
-	if body, _ := io.ReadAll(s.body); s.status != http.StatusServiceUnavailable || !strings.Contains(string(body), "too many open status pages") {
+	if body, _ := io.ReadAll(s.body); s.status != http.StatusServiceUnavailable || !strings.Contains(string(body), "too many open event streams") {
 		t.Errorf("one more: %d %s", s.status, body)
 	}
 	open[0].body.Close()

@@ -103,7 +103,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			About: "Follow the mesh as server-sent events. The events are `status`, `mesh`, `limits`, `traffic`, " +
 				"`events` and `doctor`. Each event carries the response of `GET /v1/NAME` for the whole mesh, " +
 				"and is sent when that response changes. The event `traffic` omits the routes of each node.",
-			Params: []admincalls.Param{admincalls.Text("page", "")},
+			Params: []admincalls.Param{admincalls.Text("page", ""), admincalls.Text("after", "")},
 			Result: "", Media: "text/event-stream",
 			Statuses: admincalls.Statuses{503: "Too many streams are open."},
 			Handle:   s.live,

@@ -2,14 +2,17 @@ package admin
 
 import (
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/loop"
+	"github.com/meshgw/meshgw/internal/telemetry/trend"
 )
 
-// healthWatch signals when members, endpoints, the route table or the share of errors get better
+// healthWatch signals when members, endpoints, the route table or the requests of a route get better
 // or worse, so that the next diagnosis does not wait for its turn.
 type healthWatch struct {
 	changed chan struct{}
@@ -32,7 +35,7 @@ func (h *healthWatch) observeTable(s api.Status) {
 	fmt.Fprintln(&b, s.Isolated, routes.Conflicts, len(routes.Pending), routes.Blamed != nil, len(s.Drift.Nodes))
 	for _, u := range s.Upstreams {
 		for _, e := range u.Endpoints {
-			if !e.Healthy {
+			if !e.Healthy || e.Trouble != "" {
 				fmt.Fprintln(&b, u.Name, e.URL, e.State)
 			}
 		}
@@ -42,7 +45,19 @@ func (h *healthWatch) observeTable(s api.Status) {
 
 func (h *healthWatch) observeTraffic(t api.Traffic) {
 	const notable = .01 // share of requests that fail
-	h.observe(&h.traffic, fmt.Sprint(t.Total.Errors > notable*t.Total.RPS))
+	harmed := []string{fmt.Sprint(t.Total.Errors > notable*t.Total.RPS)}
+	for _, region := range t.Regions {
+		for _, r := range region.Routes {
+			requests := trend.Route{Hanging: uint64(r.Hanging)}
+			requests.Latest[trend.All] = uint64(math.Round(r.RPS * t.Seconds))
+			requests.Latest[trend.Failed] = uint64(math.Round(r.Errors * t.Seconds))
+			if requests.WithHanging().IsFailing() {
+				harmed = append(harmed, region.Region+" "+r.Route)
+			}
+		}
+	}
+	slices.Sort(harmed)
+	h.observe(&h.traffic, strings.Join(harmed, "\n"))
 }
 
 func (h *healthWatch) observe(last *string, now string) {

@@ -4,7 +4,7 @@
 # Says so and fails where it cannot: nothing is skipped in silence.
 set -eu
 missing=
-[ $# -gt 0 ] || set -- ip:iproute2 nft:nftables slowhttptest:slowhttptest chromium:chromium curl:curl python3:python3 node:nodejs promtool:prometheus \
+[ $# -gt 0 ] || set -- ip:iproute2 nft:nftables slowhttptest:slowhttptest chromium:chromium firefox-esr:firefox-esr curl:curl python3:python3 node:nodejs promtool:prometheus \
 	unbound:unbound named:bind9 nsd:nsd dnsperf:dnsperf \
 	nginx:nginx-light pg_createcluster:postgresql npm:npm gunicorn:gunicorn goaccess:goaccess fail2ban-regex:fail2ban \
 	gtlsclient:ngtcp2-client haproxy:haproxy mkfs.ext4:e2fsprogs

@@ -60,7 +60,7 @@ race: ## the short tests of all five programs under the race detector (needs a C
 
 ROOT_TESTS = $(shell grep -l '^//go:build root' test/e2e/*_test.go | xargs grep -ho '^func Test[A-Za-z0-9_]*' | cut -c 6- | paste -sd '|')
 .PHONY: test-root
-test-root: ## what needs Debian: network namespaces and partitions (iproute2, as root), slowhttptest, Chromium, Node.js, Prometheus
+test-root: ## what needs Debian: network namespaces and partitions (iproute2, as root), slowhttptest, Chromium, Firefox, Node.js, Prometheus
 	scripts/ci/install-tools.sh
 	$(GO_TEST) -parallel 4 -tags root -run '^($(ROOT_TESTS))$$' ./test/e2e
 

@@ -152,8 +152,9 @@ func useTheKeyboard(p *tab) {
 	p.isAt("#service=shop", "service")
 
 	p.do(`(window.chosen = document.querySelector("#service-failures button")).focus()`)
-	const isOutdated = `document.querySelector("#service-failures tr:nth-child(11) button") === chosen`
-	p.holds(isOutdated + " && document.activeElement === chosen")
+	p.do(`window.listed = [...document.querySelectorAll("#service-failures tr")]`)
+	p.holds(`listed.filter((row) => row.isConnected).length === 1`) // newer requests have replaced the others
+	p.holds(`document.querySelector("#service-failures button") === chosen && document.activeElement === chosen`)
 	p.run(chromedp.KeyEvent(kb.Enter))
 	p.holds(`document.activeElement.id === "request-title"`)
 	p.run(chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.Enter))
@@ -185,8 +186,8 @@ func tryTokens(p *tab, tenantsToken string) {
 func freeze(p *tab, node *process) {
 	p.t.Helper()
 	p.shows("#service-failures", "500")
-	p.do(`const read = ReadableStreamDefaultReader.prototype.read;
-		ReadableStreamDefaultReader.prototype.read = async function () {
+	p.do(`const read = Response.prototype.text;
+		Response.prototype.text = async function () {
 			const chunk = await read.call(this);
 			clearTimeout(window.silence);
 			window.lastData = Date.now();

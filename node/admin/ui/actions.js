@@ -7,6 +7,12 @@ import { get } from "./stream.js";
 const dialog = byID("confirm");
 let run;
 let noticeEnds;
+let place; // the element around the button that has opened the question
+
+// The button may be replaced while the question is open, and the browser then has nowhere to return the focus to.
+dialog.addEventListener("close", () => {
+  if (document.activeElement === document.body || dialog.contains(document.activeElement)) place?.querySelector("button")?.focus();
+});
 
 byID("confirm-cancel").addEventListener("click", () => dialog.close());
 byID("confirm-form").addEventListener("submit", async (event) => {
@@ -38,6 +44,7 @@ export async function learnRole() {
 export function actionButton(label, act, about) {
   const button = el("button", { type: "button", class: "action", "aria-label": about ? `${label} ${about}` : undefined }, label);
   button.addEventListener("click", async () => {
+    place = button.parentElement;
     try {
       await act();
     } catch (error) {

@@ -52,11 +52,29 @@ export function visit(link, source = document.activeElement) {
 export function followAddress(again = []) {
   const before = state;
   state = parse(location.hash);
+  // The browser would return to an offset, but the page has other heights after a reload.
+  history.scrollRestoration = location.hash ? "manual" : "auto";
   const due = [...kinds, "section"].filter((kind) => state[kind] !== before[kind] || again.includes(kind));
   const closed = due.filter((kind) => state[kind] === undefined).reverse();
   for (const kind of new Set([...closed, ...due])) {
     for (const listener of listeners) if (listener.kind === kind) listener.changed(state[kind], before[kind]);
   }
+}
+
+const fillTime = 10_000; // ms, within which all sections get their first data
+
+// keepInView holds what the address names at the top of the window while the sections above it fill, until the user
+// does something.
+export function keepInView() {
+  const opened = state;
+  const kind = ["request", "requests", "route", "upstream", "tenant", "service"].find((one) => state[one] !== undefined);
+  const target = byID(state.section ?? { route: "routes", upstream: "upstreams" }[kind] ?? kind ?? "");
+  if (!target) return;
+  const observer = new ResizeObserver(() => state === opened && target.scrollIntoView({ block: "start" }));
+  observer.observe(byID("main"));
+  const stop = () => observer.disconnect();
+  setTimeout(stop, fillTime);
+  for (const event of ["wheel", "keydown", "pointerdown"]) addEventListener(event, stop, { once: true, passive: true });
 }
 
 // view shows the section with the ID kind while the address has a value for it. It calls changed(value) before that,

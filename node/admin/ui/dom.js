@@ -37,16 +37,25 @@ export function fill(node, key, make) {
 }
 
 // keepingFocus calls update, which may move or remove the focused element within parent. The focus then returns to that
-// element, or goes to the element that has taken its place.
+// element, or goes to the element that has taken its place in its row. It never moves to the action of another row.
 function keepingFocus(parent, update) {
   const focused = document.activeElement;
   if (!parent.contains(focused)) return update();
-  const peers = () => [...parent.querySelectorAll(focused.tagName)];
-  const index = peers().indexOf(focused);
+  const row = focused.closest("tr, li") ?? parent;
+  const inRow = successorIn(row, focused);
+  const inParent = successorIn(parent, focused);
   update();
   if (document.activeElement === focused) return;
-  const next = focused.isConnected ? focused : (peers()[index] ?? peers().at(-1) ?? parent.closest("[tabindex]"));
+  const successor = row.isConnected ? inRow() : focused.matches(".action") ? undefined : inParent();
+  const next = focused.isConnected ? focused : (successor ?? parent.closest("[tabindex]"));
   next?.focus({ preventScroll: true });
+}
+
+// successorIn returns a function that finds the element which has taken the place of focused within scope.
+function successorIn(scope, focused) {
+  const peers = () => [...scope.querySelectorAll(focused.tagName)];
+  const index = peers().indexOf(focused);
+  return () => peers()[index] ?? peers().at(-1);
 }
 
 // focusTitle leads to a section.

@@ -7,14 +7,15 @@ export const isResting = (e) => e.state === "asleep" || e.state === "starting"; 
 export const isStandby = (e) => e.state === "standby"; // a replica, which is meant to fail its strict health check
 export const isOut = (e) => e.trouble === "out_of_service";
 
-// failsRequests reports whether an endpoint is in service although its rates show harm to clients.
-export const failsRequests = (e, rates) => e.healthy && e.weight > 0 && isFailing(rates?.errors, rates?.rps);
+// failsRequests reports whether an endpoint is in service although its requests fail or hang.
+export const failsRequests = (e, rates) => e.healthy && e.weight > 0 && (e.trouble === "failing" || rates?.hanging > 0 || isFailing(rates?.errors, rates?.rps));
 
 export const regionOf = (e) => e.region || "all";
 export const toneOf = (e, rates) => (failsRequests(e, rates) ? "bad" : e.weight === 0 || isResting(e) || isOut(e) ? "warn" : "good");
 
+const faultWord = (rates) => (rates?.hanging > 0 ? "hanging" : "failing");
 const drainWord = (e) => (e.keeps_sessions ? "sessions only" : "drained");
-export const wordOf = (e, rates) => (failsRequests(e, rates) ? "failing" : e.weight === 0 ? drainWord(e) : isResting(e) || isStandby(e) ? e.state : e.healthy ? "healthy" : "unhealthy");
+export const wordOf = (e, rates) => (failsRequests(e, rates) ? faultWord(rates) : e.weight === 0 ? drainWord(e) : isResting(e) || isStandby(e) ? e.state : e.healthy ? "healthy" : "unhealthy");
 
 // causeOf says why an endpoint is unhealthy, as the doctor does: without the node that has
 // found it, since all are listed.
@@ -28,5 +29,5 @@ function causeOf({ state, ruled_out_by: ruledOutBy, failure }) {
 export function reasonOf(e) {
   const own = e.healthy || isResting(e) ? "" : `${causeOf(e)}${e.since ? ` for ${lasting(Date.now() - Date.parse(e.since))}` : ""}`;
   const nodes = (e.verdicts ?? []).map((v) => v.node);
-  return [e.backup ? "backup" : "", own, nodes.length > 0 ? `reported by ${few(nodes)}` : ""].filter(Boolean).join(" · ");
+  return [e.backup ? "backup" : "", own, e.trouble === "failing" ? "its region fails its requests" : "", nodes.length > 0 ? `reported by ${few(nodes)}` : ""].filter(Boolean).join(" · ");
 }

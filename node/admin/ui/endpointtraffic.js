@@ -11,8 +11,10 @@ export class EndpointTraffic {
   #wanted = []; // names of upstreams
   #known = new Map(); // upstream -> the rates of its endpoints
   #started = false;
+  #loadedAt;
 
   unanswered = []; // names of the nodes whose requests are missing
+  oldSince; // when the figures were loaded, if the last attempt to load them has failed
   incomplete = false; // the nodes have reported only their busiest endpoints
 
   // changed is called when there are new figures, with true if there were none before.
@@ -47,12 +49,14 @@ export class EndpointTraffic {
         const shown = Map.groupBy(now.endpoints, (e) => e.upstream);
         for (const name of names) known.set(name, shown.get(name) ?? []);
         this.#known = known;
+        this.#loadedAt = Date.now();
+        this.oldSince = undefined;
         this.unanswered = now.unanswered.map((u) => u.node);
         this.incomplete = (now.incomplete ?? false) || (shown.size < known.size && this.#wanted.length > maxNames);
         nodes = now.nodes + now.unanswered.length;
       }
     } catch {
-      this.#known = new Map(); // the header shows that there is no connection
+      this.oldSince = this.#loadedAt;
     }
     setTimeout(() => this.#load(), pause(nodes));
     this.#changed(isFirst);
@@ -68,6 +72,7 @@ function sum(endpoints) {
   return {
     rps: total((e) => e.rps),
     errors: total((e) => e.errors),
+    hanging: total((e) => e.hanging ?? 0),
     latency: total(weight) > 0 ? total((e) => e.latency_ms * weight(e)) / total(weight) : undefined,
     requests: total((e) => e.total_requests),
     failed: total((e) => e.total_errors),

@@ -3,7 +3,7 @@
 import { byID, put } from "./dom.js";
 import { bytes, count, few, millis, moment, percent, rate, several } from "./format.js";
 import { isFailing } from "./harm.js";
-import { standing } from "./member.js";
+import { standing, stoppedNames } from "./member.js";
 
 export function showTraffic({ total }) {
   put(byID("figure-rps"), rate(total.rps));
@@ -17,14 +17,20 @@ export function showTraffic({ total }) {
 export function showMembers(members) {
   const out = members.filter((m) => !standing(m).inService);
   put(byID("figure-nodes"), `${members.length - out.length} of ${members.length}`, out.length > 0 ? "big warn" : "big");
-  put(byID("figure-nodes-more"), [...Map.groupBy(out, (m) => standing(m).word)].map(([word, all]) => `${few(all.map((m) => m.node.name))} ${word}`).join("; "));
+  const states = [...Map.groupBy(out, (m) => standing(m).word)].map(([word, all]) => `${few(all.map((m) => m.node.name))} ${word}`);
+  if (stoppedNames().length > 0) states.push(`${few(stoppedNames())} stopped`);
+  put(byID("figure-nodes-more"), states.join("; "));
+}
+
+// showEndpoints gets the number of endpoints that are in service although their requests fail or hang.
+export function showEndpoints(upstreams, failing) {
+  const endpoints = upstreams.flatMap((u) => u.endpoints).filter((e) => e.weight > 0 && !["standby", "asleep", "starting"].includes(e.state));
+  const well = endpoints.filter((e) => e.healthy).length - failing;
+  put(byID("figure-endpoints"), `${count(well)} of ${count(endpoints.length)}`, well < endpoints.length ? "big warn" : "big");
+  put(byID("figure-endpoints-more"), `in ${several(upstreams.length, "upstream")}`);
 }
 
 export function showStatus(s) {
-  const endpoints = s.upstreams.flatMap((u) => u.endpoints).filter((e) => e.weight > 0 && !["standby", "asleep", "starting"].includes(e.state));
-  const well = endpoints.filter((e) => e.healthy).length;
-  put(byID("figure-endpoints"), `${count(well)} of ${count(endpoints.length)}`, well < endpoints.length ? "big warn" : "big");
-  put(byID("figure-endpoints-more"), `in ${several(s.upstreams.length, "upstream")}`);
   const wrong = [
     s.drift.nodes.length > 0 ? `${several(s.drift.nodes.length, "node")} behind` : "",
     s.routes.pending.length > 0 ? `${s.routes.pending.length} not served` : "",

@@ -4,6 +4,7 @@ export const percent = (share) => (share > 0 && share < 0.01 ? "<1 %" : `${Math.
 
 export function rate(n) {
   if (n === 0) return "0";
+  if (n < 0.1) return n.toPrecision(1);
   if (n < 10) return n.toFixed(1);
   return count(Math.round(n));
 }

@@ -3,7 +3,7 @@
 import { byID, put } from "./dom.js";
 import { moment } from "./format.js";
 
-const staleAfter = 4000; // ms; the node sends a heartbeat every second
+const staleAfter = 4000; // ms; the page polls every second
 
 let lastData; // undefined until the first data
 let timer = setTimeout(markStale, staleAfter);

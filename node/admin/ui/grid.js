@@ -1,11 +1,13 @@
 // The grid of services by regions, the worst first. It consists of short tables, so that a wide screen can show
 // them side by side, and a phone always has the names of the regions in view.
 
+import { hashOf } from "./address.js";
 import { byID, el, fill, hint, keyed, put } from "./dom.js";
 import { isDrained } from "./drains.js";
 import { byName, count, several } from "./format.js";
 import { cellOf, servicesOf } from "./gridcells.js";
 import { linkTo } from "./links.js";
+import { showHarmed } from "./problems.js";
 import { requestsAddress } from "./requests.js";
 import { isExactly, matches, onSearch, rowsOf, showRest } from "./search.js";
 import { Order } from "./sorting.js";
@@ -76,7 +78,9 @@ function draw() {
   byID("grid").style.setProperty("--name", Math.max(0, ...services.map((service) => service.name.length)));
   update([...tables].map(([i, some]) => ({ key: `${i} ${columns}`, regions, rows: some })));
 
-  const failing = [...rows.values()].filter((row) => row.severity === severities.bad).length;
+  const harmed = [...rows.values()].filter((row) => row.severity === severities.bad).map((row) => row.name);
+  const failing = harmed.length;
+  showHarmed(harmed);
   const summary = `${several(rows.size, "service")}${failing > 0 ? `, ${count(failing)} failing` : ""}`;
   put(byID("services-count"), `${summary} · success rate for each region's clients in the last 10 s`);
   byID("services-legend").hidden = shown === 0;
@@ -94,10 +98,11 @@ function makeTable({ regions }) {
 }
 
 function changeCell(td, cell, name) {
-  fill(td, Boolean(cell.conditions), () => [el(cell.conditions ? "a" : "span")]);
+  const address = cell.leadsToService ? hashOf({ service: name }) : cell.conditions && requestsAddress(cell.conditions);
+  fill(td, Boolean(address), () => [el(address ? "a" : "span")]);
   const content = td.firstChild;
   fill(content, `${cell.text} ${cell.isDrained}`, () => [cell.text, cell.isDrained ? el("small", {}, "drained") : ""]);
   content.className = cell.level;
   hint(content, `${name} in ${cell.region}: ${cell.about}`);
-  if (cell.conditions) content.href = requestsAddress(cell.conditions);
+  if (address) content.href = address;
 }

@@ -29,7 +29,8 @@ export function servicesOf(routes) {
   }));
 }
 
-// cellOf returns the level, text and explanation of a cell. A cell with requests also has the conditions that list them.
+// cellOf returns the level, text and explanation of a cell. A cell with requests also has the conditions that list them,
+// unless they hang: such requests are in no list yet, so the cell leads to the service and its endpoints.
 // region.routes is undefined if no node of the region has responded.
 export function cellOf(service, region, upstream, seconds) {
   if (!region.routes) return { level: "unknown", text: "?", about: "no node of the region responds", errors: 0 };
@@ -43,7 +44,7 @@ export function cellOf(service, region, upstream, seconds) {
     // Each hanging request counts as if it had failed just now.
     const level = isFailing(errors + hanging / 10, rps + hanging / 10) ? "bad" : "warn";
     const others = rps > 0 ? `${successOf(errors / rps)} of the other ${rate(rps)} requests/s succeed` : "no request has ended";
-    return { level, text: `${count(hanging)} ${hanging === 1 ? "hangs" : "hang"}`, about: `${hangingText(hanging)}, and ${others}`, errors };
+    return { level, text: `${count(hanging)} ${hanging === 1 ? "hangs" : "hang"}`, about: `${hangingText(hanging)}, and ${others}`, errors, leadsToService: true };
   }
   if (rps === 0) {
     if (fault) return { level: "warn", text: "! –", about: `no requests, and ${fault.about}`, errors };

@@ -21,6 +21,12 @@ export function showLimits(now) {
   draw();
 }
 
+// amountOf returns the rate and the concurrency of a limit, or an empty text if the page does not know the limit.
+export function amountOf(name) {
+  const l = limits.find((one) => one.name === name);
+  return [l?.rate, l?.concurrency && `${count(l.concurrency)} concurrent`].filter(Boolean).join(", ");
+}
+
 function draw() {
   const found = limits.filter((l) => matches(l.name, l.rate, ...l.keys.map((k) => k.of ?? k.key), ...(l.rejected ?? []).map(subjectOf)));
   found.sort((a, b) => rejectedRate(b) - rejectedRate(a) || b.refused - a.refused || byName(a.name, b.name));

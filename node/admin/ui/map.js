@@ -5,7 +5,7 @@ import { byID, el, fill, keyed, put } from "./dom.js";
 import { drainedUpstreams, isDrained } from "./drains.js";
 import { byName, few, millis, rate, several } from "./format.js";
 import { isFailing } from "./harm.js";
-import { standing } from "./member.js";
+import { standing, stoppedRegions } from "./member.js";
 import { find } from "./search.js";
 
 const svg = "http://www.w3.org/2000/svg";
@@ -41,10 +41,17 @@ function draw() {
     const from = traffic.flatMap((t) => t.to.filter((to) => to.region === name).map((to) => ({ region: t.region, rps: to.rps })));
     return { name, nodes: all.get(name), now, to: now?.to ?? [], from };
   });
-  const flows = regions.flatMap((r) => r.to);
-  put(byID("regions-more"), flows.length > 0 ? `${rate(flows.reduce((sum, f) => sum + f.rps, 0))} requests/s are served by another region; after an outage they return within about a minute` : regions.length > 1 ? "each region serves its own clients" : "");
+  put(byID("regions-more"), summary());
   update(regions);
   drawArcs();
+}
+
+function summary() {
+  const serves = (name) => members.some((m) => m.node.region === name && standing(m).inService);
+  const dark = [...new Set([...regions.map((r) => r.name), ...stoppedRegions()])].filter((name) => !serves(name));
+  const moved = regions.flatMap((r) => r.to).reduce((sum, f) => sum + f.rps, 0);
+  const facts = [dark.length > 0 && `no node serves in ${few(dark)}`, moved > 0 && `${rate(moved)} requests/s are served by another region; after an outage they return within about a minute`];
+  return facts.filter(Boolean).join(" · ") || (regions.length > 1 ? "each region serves its own clients" : "");
 }
 
 function make() {

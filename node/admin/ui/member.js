@@ -3,6 +3,7 @@
 
 let responding = new Set();
 let silent = new Map();
+let stopped = []; // the members that have left the mesh in good order
 let called = 0; // when the results of the last calls arrived
 
 const changed = new Map(); // name -> its status, and when this page saw it change
@@ -17,7 +18,11 @@ export function showTraffic(now) {
   silent = new Map(now.unanswered.map((u) => [u.node, u.reason]));
 }
 
+export const stoppedNames = () => stopped.map((m) => m.node.name);
+export const stoppedRegions = () => stopped.map((m) => m.node.region).filter(Boolean);
+
 export function showMembers(members) {
+  stopped = members.filter((m) => m.status === "left");
   for (const m of members) {
     const before = changed.get(m.node.name);
     if (before?.status !== m.status) changed.set(m.node.name, { status: m.status, at: before ? Date.now() : 0 });

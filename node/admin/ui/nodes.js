@@ -3,9 +3,9 @@
 import { actionButton } from "./actions.js";
 import { byID, el, fill, hint, keyed, pill, put, rowOf } from "./dom.js";
 import { detailsRow, Expander } from "./expand.js";
-import { byName, count, lasting, millis, moment, percent, rate, several, short } from "./format.js";
+import { byName, count, few, lasting, millis, moment, percent, rate, several, short } from "./format.js";
 import { isFailing } from "./harm.js";
-import { standing } from "./member.js";
+import { standing, stoppedNames } from "./member.js";
 import { past } from "./past.js";
 import { drainNode, undrainNode } from "./rotation.js";
 import { matches, onSearch, rowsOf, showRest } from "./search.js";
@@ -49,7 +49,8 @@ function draw() {
   found.sort((a, b) => concern(a) - concern(b) || byName(a.node.region, b.node.region) || byName(a.node.name, b.node.name));
   const rows = rowsOf(found.length, found.filter((m) => concern(m) < 3).length, 12, "nodes");
   update(expander.items(found.slice(0, rows), (m) => m.node.name, (m) => [{ key: `details of ${m.node.name}`, row: m, details: true }]));
-  put(byID("nodes-count"), `${several(members.length, "node")} in ${several(new Set(members.map((m) => m.node.region)).size, "region")}`);
+  const stopped = stoppedNames().length > 0 ? ` · stopped: ${few(stoppedNames())}` : "";
+  put(byID("nodes-count"), `${several(members.length, "node")} in ${several(new Set(members.map((m) => m.node.region)).size, "region")}${stopped}`);
   showRest("nodes", rows, found.length, members.length, "no nodes");
 }
 

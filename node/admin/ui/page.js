@@ -1,12 +1,14 @@
 // Start of the status page: passes the data of each topic to the modules that show it.
 
 import { learnRole } from "./actions.js";
-import { followAddress } from "./address.js";
+import { followAddress, keepInView } from "./address.js";
 import * as cache from "./cache.js";
 import { showBans } from "./clients.js";
 import * as dns from "./dns.js";
 import { byID, put } from "./dom.js";
+import * as drainList from "./drainlist.js";
 import * as drains from "./drains.js";
+import * as envoys from "./envoys.js";
 import { showEvents } from "./events.js";
 import * as figures from "./figures.js";
 import { few } from "./format.js";
@@ -34,6 +36,7 @@ let members = [];
 
 const topics = {
   status(s) {
+    const isFirst = name === "";
     name = s.node.name;
     put(byID("self-name"), name);
     const { word, level } = member.stateOf(s.node.state);
@@ -41,7 +44,10 @@ const topics = {
     put(byID("self-more"), `region ${s.node.region}${s.node.zone ? `, zone ${s.node.zone}` : ""} · meshgw ${s.node.version}${s.commit ? ` (commit ${s.commit})` : ""}`);
     byID("isolated").hidden = !s.isolated;
     showMaintenance(s.features?.maintenance ?? []);
+    if (isFirst) keepInView();
     drains.showStatus(s);
+    drainList.showStatus(s);
+    envoys.showStatus(s);
     listeners.showStatus(s);
     cache.showStatus(s);
     dns.showStatus(s);
@@ -57,7 +63,8 @@ const topics = {
   },
   mesh(m) {
     members = m.members.filter((one) => one.status !== "left");
-    member.showMembers(members);
+    member.showMembers(m.members);
+    drainList.showMembers(members);
     grid.showMembers(members);
     hour.showMembers(members);
     showMembers();
@@ -105,5 +112,5 @@ followAddress();
 follow(
   "/v1/live?page=1",
   (topic, data) => topics[topic]?.(data),
-  () => learnRole().catch(() => {}), // without a role, no changes are offered
+  learnRole, // without a role, no changes are offered
 );

@@ -21,6 +21,7 @@ const shownAtMost = 10;
 
 let diagnosis;
 let hasNoRoutes = false;
+let harmed = []; // the services that are red in the grid
 
 const updateIncidents = incidentList(byID("findings"));
 const updateChecks = keyed(byID("checks-list"), (c) => c.name, makeCheck, changeCheck);
@@ -35,6 +36,8 @@ export function showDoctor(d) {
   const needsRoutes = hasNoRoutes && !d.checks.some((c) => [...c.findings, ...c.notes].some((f) => f.code === "no_routes"));
   byID("first-step").hidden = !needsRoutes;
   if (needsRoutes && found === 0) put(byID("problems-title"), "No routes yet", "");
+  else if (harmed.length > 0 && tone !== "bad") put(byID("problems-title"), `Requests fail or hang: ${few(harmed)}`, "bad");
+  else if (found === 0 && d.checks.some((c) => c.notes.some((f) => f.code === "requests_hanging"))) put(byID("problems-title"), "No problems, but a few requests hang", "warn");
   else put(byID("problems-title"), verdictOf(incidents), tone);
   const silent = d.unanswered.length > 0 ? `, ${few(d.unanswered.map((u) => u.node))} did not respond` : "";
   put(byID("problems-more"), `${several(d.nodes.length, "node")} checked at ${moment(d.time)}${silent}`);
@@ -45,6 +48,15 @@ export function showDoctor(d) {
   updateChecks(d.checks.map((c) => ({ ...c, tone: c.ok ? "good" : tone })));
   return found;
 }
+
+// showHarmed keeps the headline from contradicting the grid, whose figures are newer than the last diagnosis.
+export function showHarmed(names) {
+  if (String(names) === String(harmed)) return;
+  harmed = names;
+  if (diagnosis) showDoctor(diagnosis);
+}
+
+export const isHarmed = (service) => harmed.includes(service);
 
 // showRoutes shows the first step while the node has no routes.
 export function showRoutes(count) {
@@ -151,6 +163,8 @@ const codesBySection = {
   ],
   upstreams: ["endpoints_unhealthy", "services_failing", "services_slow", "no_failover"],
   routes: ["requests_failing"],
+  envoys: ["envoy_stale"],
+  drains: ["endpoint_drain_forgotten"],
   changes: ["edits_overwritten", "not_served"],
 };
 

@@ -22,13 +22,18 @@ export function requestRow(r, columns) {
   return row;
 }
 
-// latestRequests returns the function that shows the latest requests in the body of a table. A request stays while it
-// has the focus or its trace is open, so that the user does not lose their place. columnsOf is for requestRow.
+// latestRequests returns the function that shows the latest requests in the body of a table. A request keeps its
+// position while it has the focus or its trace is open, so that the user does not lose their place. columnsOf is for requestRow.
 export function latestRequests(id, columnsOf) {
   const body = byID(id);
   const update = keyed(body, requestKey, (r) => requestRow(r, columnsOf(r)), (row, r) => (row.request = r));
   const isInUse = (row) => row.contains(document.activeElement) || row.request.request_id === address().request;
-  return (requests) => update(requests.length === 0 ? [] : [...requests, ...[...body.rows].filter(isInUse).map((row) => row.request)]);
+  return (requests) => {
+    const kept = requests.length === 0 ? [] : [...body.rows].filter(isInUse);
+    const all = requests.filter((r) => !kept.some((row) => requestKey(row.request) === requestKey(r)));
+    for (const row of kept) all.splice(row.sectionRowIndex, 0, row.request);
+    update(all);
+  };
 }
 
 // missingFrom says which nodes have not contributed to some responses. It is empty if all have.

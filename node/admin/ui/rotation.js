@@ -39,7 +39,7 @@ export async function drainEndpoint(url) {
     label: "Drain",
     change: async () => {
       const { version } = await beginDrain(url, false);
-      followDrain(url, version);
+      followDrain(url, version).catch((error) => notify(`${url} may still get requests. ${error.message}`));
       return `${url} is draining`;
     },
   });
@@ -112,18 +112,20 @@ async function weightsBeforeDrain(url) {
   return { weights, unknown, hasZero };
 }
 
-// followDrain tells when no node uses the endpoint any more.
+// followDrain tells when no node or Envoy uses the endpoint any more.
 async function followDrain(url, version) {
   for (let tries = 0; tries < 600; tries++) {
     await pause(1000);
     const use = await get(`/v1/endpoints?url=${encodeURIComponent(url)}`);
     const busy = use.nodes.filter((n) => n.routes_version < version || n.weight > 0 || n.keeps_sessions || n.inflight > 0);
     const open = use.nodes.reduce((sum, n) => sum + n.inflight, 0);
-    if (busy.length + use.unanswered.length === 0) {
+    const envoys = use.late_envoys ?? [];
+    if (busy.length + use.unanswered.length + envoys.length === 0 && !use.envoy_wait_ms) {
       notify(`${url} can be stopped: no node sends it requests`);
       return;
     }
     if (use.unanswered.length > 0) notify(`${url} may still get requests from ${few(use.unanswered.map((u) => u.node))}, which ${use.unanswered.length === 1 ? "does" : "do"} not respond`);
+    else if (busy.length === 0) notify(`${url} may still get requests from ${few(envoys) || "Envoy"}`);
     else notify(`${url} is draining: ${several(open, "open request")} at ${few(busy.map((n) => n.node))}`);
   }
 }

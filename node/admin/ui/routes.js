@@ -54,7 +54,7 @@ function sortKeys(name, column) {
 function draw() {
   const names = [...new Set([...traffic.keys(), ...rules.keys()])];
   const ranks = order.ranks(names, sortKeys);
-  const found = names.filter((name) => matches(name || "(no route)", rules.get(name)?.text)).sort((a, b) => isExactly(b) - isExactly(a) || ranks.get(a) - ranks.get(b));
+  const found = names.filter((name) => matches(name || "(no route)", rules.get(name)?.text, rules.get(name)?.route.team)).sort((a, b) => isExactly(b) - isExactly(a) || ranks.get(a) - ranks.get(b));
   const rows = rowsOf(found.length, found.filter((name) => troubleOf(name).some(Boolean)).length, 12, "routes");
   update(expander.items(found.slice(0, rows), (name) => name, (name) => [{ key: `details of ${name}`, row: name, details: true }]));
   put(byID("routes-count"), `${several(rules.size, "route")}, ${incomplete ? "the busiest" : traffic.size} with requests in the last 10 s`);
@@ -107,10 +107,11 @@ function withLinks(route) {
   return partsOfRule(route).map((part) => (part.upstream ? linkTo("upstream", part.upstream) : readable(part)));
 }
 
-// marksOf returns what protects a route, each as a word and an explanation.
+// marksOf returns the team of a route and what protects it, each as a word and an explanation.
 function marksOf(route) {
   const methods = (route.auth ?? []).flatMap(Object.keys);
   return [
+    route.team && [`team ${route.team}`, "The team that owns the route"],
     hasTLS(route) && ["TLS", "This node has a certificate for the route"],
     methods.length > 0 && ["auth", `Authentication: ${methods.join(route.satisfy === "all" ? " and " : " or ")}`],
     (route.allow || route.deny) && ["IP filter", "Clients are allowed or denied by their address"],

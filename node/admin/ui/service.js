@@ -4,12 +4,12 @@ import { changeItem } from "./changes.js";
 import { byID, el, fill, keyed, pill, put } from "./dom.js";
 import { isDrained } from "./drains.js";
 import { isOut, reasonOf, regionOf, toneOf, wordOf } from "./endpointstate.js";
-import { byName, millis, percent, rate } from "./format.js";
+import { byName, millis, percent, rate, several } from "./format.js";
 import { faultOf, hangingText } from "./gridcells.js";
 import { isFailing } from "./harm.js";
 import { linkTo } from "./links.js";
 import { Panel, rowsIn } from "./panel.js";
-import { incidentList } from "./problems.js";
+import { incidentList, isHarmed } from "./problems.js";
 import { latestRequests, missingFrom, requestKey } from "./requestrow.js";
 import { requestsLink } from "./requests.js";
 import { changesOf, concerns, scopeOf } from "./servicescope.js";
@@ -83,7 +83,7 @@ function draw() {
   const scope = table && scopeOf(panel.name, table);
   const isReady = Boolean(scope && status && traffic);
   byID("service-body").hidden = !isReady;
-  put(byID("service-about"), isReady ? "rates of the whole mesh in the last 10 s" : "");
+  put(byID("service-about"), isReady ? `${teamsOf(scope)}rates of the whole mesh in the last 10 s` : "");
   if (!isReady) {
     const isUnknown = table ? !scope : status?.routes.version === 0;
     panel.say(isUnknown ? "The route table has no such service." : "loading…", isUnknown ? "warn" : "soft");
@@ -98,12 +98,19 @@ function draw() {
   put(byID("service-changes-rest"), changes.length === 0 ? "The history has no change of this service." : "");
 }
 
+// teamsOf names the owners of a service's routes, at the start of a line.
+function teamsOf({ routes, shared }) {
+  const own = (table.routes ?? []).filter((r) => r.team && [...routes, ...shared].includes(r.name));
+  return [...new Set(own.map((r) => `team ${r.team} · `))].join("");
+}
+
 function drawIncidents(scope) {
   const all = diagnosis?.incidents ?? [];
   const incidents = all.filter((incident) => concerns(incident, scope));
   updateIncidents(incidents, diagnosis?.nodes.length);
   const isCut = all.at(-1)?.code === "more";
-  if (!diagnosis || incidents.length > 0) panel.say("");
+  if (isHarmed(panel.name) && !incidents.some((incident) => incident.state === "harming")) panel.say("Requests fail or hang. The doctor has not named the cause yet.", "bad");
+  else if (!diagnosis || incidents.length > 0) panel.say("");
   else if (isCut) panel.say("No incident names this service, but the doctor has left out the least harmful incidents.", "warn");
   else panel.say("No incident concerns this service.", "soft");
 }
@@ -165,7 +172,7 @@ function changeEndpoint(cells, e) {
   put(cells[3], loaded?.endpoints ? rate(rps) : "–");
   put(cells[4], loaded?.endpoints ? rate(errors) : "–", isFailing(errors, rps) ? "n bad" : "n");
   put(cells[5], millis(latency || undefined));
-  put(cells[6], [e.namesUpstream && `upstream ${e.upstream}`, reasonOf(e)].filter(Boolean).join(" · "), isOut(e) ? "fold" : "fold soft");
+  put(cells[6], [e.namesUpstream && `upstream ${e.upstream}`, e.rates?.hanging > 0 && `${several(e.rates.hanging, "request")} waiting`, reasonOf(e)].filter(Boolean).join(" · "), isOut(e) ? "fold" : "fold soft");
 }
 
 function drawFailures({ upstreams, routes }) {

@@ -6,7 +6,8 @@ import { byID, fill, hint, keyed, pill, put, rowOf } from "./dom.js";
 import { failsRequests, isOut, isResting, isStandby, reasonOf, regionOf, toneOf, wordOf } from "./endpointstate.js";
 import { EndpointTraffic } from "./endpointtraffic.js";
 import { Expander } from "./expand.js";
-import { byName, count, few, millis, percent, rate, several } from "./format.js";
+import { showEndpoints } from "./figures.js";
+import { byName, count, few, millis, moment, percent, rate, several } from "./format.js";
 import { isFailing } from "./harm.js";
 import { permalink } from "./links.js";
 import { requestsLink } from "./requests.js";
@@ -34,12 +35,12 @@ export function showStatus(status) {
   draw();
 }
 
-const hasProblem = (u) => u.refused > 0 || u.pending > 0 || u.regions.some((r) => r.full) || u.endpoints.some((e) => isOut(e) || (e.verdicts && !isStandby(e)));
+const hasProblem = (u) => u.refused > 0 || u.pending > 0 || u.regions.some((r) => r.full || r.failing) || u.endpoints.some((e) => isOut(e) || (e.verdicts && !isStandby(e)));
 
 // isHarmful reports whether requests for an upstream fail or are rejected, or none of its endpoints can take them.
 function isHarmful(u) {
   const now = traffic.of(u.name);
-  return u.trouble === "out_of_service" || u.trouble === "rejecting" || isFailing(now?.errors, now?.rps);
+  return u.trouble === "out_of_service" || u.trouble === "rejecting" || now?.hanging > 0 || isFailing(now?.errors, now?.rps);
 }
 
 // troubleOf returns the signs of trouble of an upstream, the most serious first. A few errors are normal.
@@ -55,7 +56,7 @@ function sortKeys(name, column) {
 
 function draw() {
   const endpoints = upstreams.flatMap((u) => u.endpoints);
-  const found = upstreams.filter((u) => matches(u.name, ...u.endpoints.flatMap((e) => [e.url, e.region, wordOf(e)])));
+  const found = upstreams.filter((u) => matches(u.name, ...u.endpoints.flatMap((e) => [e.url, e.region, wordOf(e, traffic.of(u.name, e))])));
   const ranks = order.ranks(upstreams.map((u) => u.name), sortKeys);
   const comesFirst = (u) => (order.column === "worst" ? 2 * isHarmful(u) + hasProblem(u) : 0);
   found.sort((a, b) => isExactly(b.name) - isExactly(a.name) || comesFirst(b) - comesFirst(a) || ranks.get(a.name) - ranks.get(b.name));
@@ -65,8 +66,12 @@ function draw() {
   traffic.follow(found.slice(0, shown).map((u) => u.name));
   update(expander.items(found.slice(0, shown), (u) => `upstream ${u.name}`, endpointsOf, isOpen));
   const out = endpoints.filter(isOut).length;
-  put(byID("upstreams-count"), `${several(upstreams.length, "upstream")}, ${several(endpoints.length, "endpoint")}${out > 0 ? `, ${count(out)} unhealthy` : ""}`, out > 0 ? "warn" : "soft");
+  const failing = upstreams.flatMap((u) => u.endpoints.filter((e) => failsRequests(e, traffic.of(u.name, e)))).length;
+  const faults = `${out > 0 ? `, ${count(out)} unhealthy` : ""}${failing > 0 ? `, ${count(failing)} failing` : ""}`;
+  put(byID("upstreams-count"), `${several(upstreams.length, "upstream")}, ${several(endpoints.length, "endpoint")}${faults}`, faults ? "warn" : "soft");
+  showEndpoints(upstreams, failing);
   const gaps = [traffic.unanswered.length > 0 ? `without the requests of ${few(traffic.unanswered)}` : "", traffic.incomplete ? "only the busiest endpoints are counted" : ""];
+  if (traffic.oldSince) gaps.unshift(`the requests are those of ${moment(traffic.oldSince)}`);
   put(byID("upstreams-more"), gaps.filter(Boolean).join(" · "));
   showRest("upstreams", shown, found.length, upstreams.length, "no upstreams");
 }
