@@ -370,6 +370,18 @@ func authentication() []*entry {
 		Stranger:    func(r *request) { r.with("x-api-key", "wrong") },
 		Effect:      authenticates(""),
 	}, {
+		Name:        "prepaid",
+		Route:       `{auth: [{api_key: {}}], plans: [pro], limits: [prepaid]}`,
+		Credentials: func(_ *probe, r *request) { r.with("x-api-key", "stored-key-"+r.user) },
+		NeedsTenant: true,
+		Stranger:    func(r *request) { r.with("x-api-key", "wrong") },
+		Effect: func(p *probe) {
+			p.admitted(p.get("private"))
+			beyondQuota := p.get("private")
+			p.admitted(beyondQuota)
+			p.header(beyondQuota, "ratelimit-policy", `"prepaid";q=`)
+		},
+	}, {
 		Name:        "scoped-key",
 		Route:       `{auth: [{api_key: {scopes: [orders]}}], plans: [pro]}`,
 		Credentials: func(_ *probe, r *request) { r.with("x-api-key", "stored-orders-key-"+r.user) },

@@ -60,6 +60,7 @@ limits:
   - {name: monthly, rate: 1000000000000/month, scope: node}
   - {name: small-month, rate: 5/month, key: ["header:x-account"], scope: node}
   - {name: long-answers, rate: 10000000000/month, key: [route], cost: llm_tokens, reserve_output_tokens: 100000000}
+  - {name: prepaid, rate: 1000000000000/month, key: [tenant], credits: true}
   - {name: credits, rate: 1000000000/d, cost: "header:x-cost"}
 `
 
@@ -141,10 +142,12 @@ func (m *mesh) chooseLimits() {
 }
 
 // storeTenants gives each user a stored tenant with the plan pro. It has a key without scopes, and, if the release knows
-// scopes, a key for orders and a key for reports.
+// scopes, a key for orders and a key for reports. If it knows credits, the tenant uses them after its first request.
 func (m *mesh) storeTenants() {
 	const scopedRoute = `{"routes": [{"name": "a", "auth": [{"api_key": {"scopes": ["a"]}}], "plans": ["pro"], "respond": {"status": 200}}]}`
 	knowsScopes := m.nodes[0].Admin.Validate(m.t.Context(), []byte(scopedRoute)) == nil
+	const prepaidLimit = `{"limits": [{"name": "a", "rate": "1/month", "key": ["tenant"], "credits": true}]}`
+	knowsCredits := m.nodes[0].Admin.Validate(m.t.Context(), []byte(prepaidLimit)) == nil
 	hash := func(key string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(key))) }
 	var batch api.TenantBatch
 	for _, user := range users() {
@@ -153,6 +156,10 @@ func (m *mesh) storeTenants() {
 			for _, scope := range []string{"orders", "reports"} {
 				tenant.Keys = append(tenant.Keys, api.TenantKeyRecord{SHA256: hash("stored-" + scope + "-key-" + user), Scopes: &[]string{scope}})
 			}
+		}
+		if knowsCredits {
+			tenant.Quotas = map[string]api.OwnQuota{"prepaid": {Quota: new(int64(1))}}
+			tenant.Credits = map[string]api.CreditsRecord{"prepaid": {Granted: 1_000_000_000_000}}
 		}
 		tenant.Cell, tenant.Regions = placementOf(user)
 		batch.Tenants = append(batch.Tenants, tenant)

@@ -118,6 +118,7 @@ func (f logFields) addRequestLine(t *testing.T) {
 	f.add("key_name", textField, "the access log")
 	f.add("limit_name", textField, "the access log")
 	f.add("failed", switchField, "the access log")
+	f.add("billed", switchField, "the access log")
 	f.add("key_expired", switchField, "the access log")
 	f.add("input_tokens", numberField, "the access log") // only of requests that a limit with a cost has counted
 	f.add("output_tokens", numberField, "the access log")

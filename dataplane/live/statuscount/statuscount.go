@@ -38,6 +38,7 @@ func (s *Statuses) Has(status int) bool { return s != nil && status < len(s) && 
 type Tally struct {
 	Open []Entry
 
+	IsBilled         bool        // a quota of requests has put the request on a statement
 	WrongCredentials bool        // an authentication method has rejected credentials with 401
 	WebStatus        grpc.Status // the status of a call that was translated from gRPC-Web
 	WebDeadline      time.Time   // the deadline of such a call, which the service enforces; zero if it has none
@@ -61,6 +62,7 @@ type Entry struct {
 // Reset prepares t for another request, keeping its memory.
 func (t *Tally) Reset() {
 	t.Open = t.Open[:0]
+	t.IsBilled = false
 	t.WrongCredentials = false
 	t.WebStatus = grpc.Unset
 	t.WebDeadline = time.Time{}

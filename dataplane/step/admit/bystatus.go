@@ -50,12 +50,20 @@ func (checker *Limits) BillServed(x *exchange.Exchange) {
 	open := tally.Open[:0]
 	for i := range tally.Open {
 		if e := &tally.Open[i]; e.Statuses == nil {
-			billing.Add(checker.Limiter, &e.Ask, 1)
+			checker.bill(x, e)
 		} else {
 			open = append(open, *e)
 		}
 	}
 	tally.Open = open
+}
+
+// bill counts a request in the ledger, if the entry's limit is a monthly quota.
+func (checker *Limits) bill(x *exchange.Exchange, e *statuscount.Entry) {
+	billing.Add(checker.Limiter, &e.Ask, 1)
+	if billing.IsBilled(e.Ask.Limit) {
+		x.Scratch.Tally.IsBilled = true
+	}
 }
 
 func (checker *Limits) settle(x *exchange.Exchange, status int) {
@@ -74,7 +82,7 @@ func (checker *Limits) settleEntry(x *exchange.Exchange, e *statuscount.Entry, s
 	}
 	isRefund := e.Ask.Charge == quota.ChargeBack
 	if isDue != isRefund {
-		billing.Add(checker.Limiter, &e.Ask, 1)
+		checker.bill(x, e)
 	}
 	if !isDue || e.IsOnlyBilled {
 		return
@@ -248,6 +256,6 @@ func (checker *Limits) chargeAtHome(x *exchange.Exchange, e *statuscount.Entry) 
 	if d.Verdict != quota.Allow {
 		return false
 	}
-	billing.Add(checker.Limiter, &e.Ask, 1)
+	checker.bill(x, e)
 	return true
 }
