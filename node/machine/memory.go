@@ -12,22 +12,21 @@ import (
 )
 
 // CgroupMemory returns the used and the allowed bytes of the strictest cgroup of this
-// process; zeros if there is no limit. Inactive file pages do not count, because the
-// kernel can free them at once. root is the file system, "/".
+// process; zeros if there is no limit. The page cache does not count, because the
+// kernel frees it before it kills a process. root is the file system, "/".
 func CgroupMemory(root fs.FS) (used, limit float64) {
 	for controllers, group := range cgroups(root) {
-		var dir, usage, idle string
+		var dir, usage, statPrefix string
 		var bounds []string
 		switch {
 		case controllers == "":
 			dir = path.Join("sys/fs/cgroup", group)
 			usage = "memory.current"
-			idle = "inactive_file"
 			bounds = []string{"memory.max", "memory.high"} // beyond memory.high, the kernel all but stops the process
 		case hasController(controllers, "memory"):
 			dir = path.Join("sys/fs/cgroup/memory", group)
 			usage = "memory.usage_in_bytes"
-			idle = "total_inactive_file"
+			statPrefix = "total_"
 			bounds = []string{"memory.limit_in_bytes"}
 		default:
 			continue
@@ -40,7 +39,9 @@ func CgroupMemory(root fs.FS) (used, limit float64) {
 		if err != nil {
 			continue
 		}
-		used = max(0, now-cgroupStat(readText(root, path.Join(dir, "memory.stat")), idle))
+		stats := readText(root, path.Join(dir, "memory.stat"))
+		pageCache := cgroupStat(stats, statPrefix+"inactive_file") + cgroupStat(stats, statPrefix+"active_file")
+		used = max(0, now-pageCache)
 		limit = most
 	}
 	return used, limit

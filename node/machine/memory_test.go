@@ -15,7 +15,7 @@ func TestMemoryIsThatOfTheTightestCgroup(t *testing.T) {
 		"version 2": {map[string]string{
 			"proc/self/cgroup": "0::/app\n", "sys/fs/cgroup/app/memory.max": "1000\n", "sys/fs/cgroup/app/memory.current": "900\n",
 			"sys/fs/cgroup/app/memory.stat": "anon 5\ninactive_file 300\nactive_file 7\n",
-		}, 600, 1000},
+		}, 593, 1000},
 		"version 2, by a parent": {map[string]string{
 			"proc/self/cgroup": "0::/pod/app\n", "sys/fs/cgroup/pod/app/memory.max": "max\n", "sys/fs/cgroup/pod/app/memory.current": "1\n",
 			"sys/fs/cgroup/pod/memory.max": "2000\n", "sys/fs/cgroup/pod/memory.current": "500\n",
@@ -28,7 +28,7 @@ func TestMemoryIsThatOfTheTightestCgroup(t *testing.T) {
 		}, 1, 700},
 		"version 1": {map[string]string{
 			"proc/self/cgroup": "4:memory:/app\n3:cpu:/app\n", "sys/fs/cgroup/memory/app/memory.limit_in_bytes": "4096\n",
-			"sys/fs/cgroup/memory/app/memory.usage_in_bytes": "4000\n", "sys/fs/cgroup/memory/app/memory.stat": "total_inactive_file 1000\n",
+			"sys/fs/cgroup/memory/app/memory.usage_in_bytes": "4000\n", "sys/fs/cgroup/memory/app/memory.stat": "total_inactive_file 400\ntotal_active_file 600\n",
 		}, 3000, 4096},
 		"version 1 without bound": {map[string]string{
 			"proc/self/cgroup": "4:memory:/\n", "sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n", "sys/fs/cgroup/memory/memory.usage_in_bytes": "1\n",
