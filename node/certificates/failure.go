@@ -216,7 +216,7 @@ func (r *retryAfter) RoundTrip(request *http.Request) (*http.Response, error) {
 		return response, err
 	}
 	r.mu.Lock()
-	r.outage = response.StatusCode >= http.StatusInternalServerError
+	r.outage = response.StatusCode >= http.StatusInternalServerError || isBusy(response)
 	r.mu.Unlock()
 	pause, ok := pauseOf(response)
 	switch {
@@ -233,7 +233,7 @@ func (r *retryAfter) RoundTrip(request *http.Request) (*http.Response, error) {
 		return response, nil
 	case !ok:
 		return response, nil
-	case response.StatusCode == http.StatusServiceUnavailable:
+	case response.StatusCode == http.StatusServiceUnavailable, isBusy(response):
 		pause = min(pause, maxBusy)
 	case response.StatusCode != http.StatusTooManyRequests:
 		return response, nil
@@ -242,6 +242,13 @@ func (r *retryAfter) RoundTrip(request *http.Request) (*http.Response, error) {
 	defer r.mu.Unlock()
 	r.until = time.Now().Add(pause)
 	return response, nil
+}
+
+// isBusy reports whether a proxy in front of the CA has throttled the request, as ZeroSSL's does. The CA's own rate
+// limits are problem documents (RFC 8555, section 6.6).
+func isBusy(response *http.Response) bool {
+	isProblem := strings.Contains(strings.ToLower(response.Header.Get("Content-Type")), "application/problem+json")
+	return response.StatusCode == http.StatusTooManyRequests && !isProblem
 }
 
 // pauseOf reads Retry-After, a number of seconds or a date; ok is false if there is neither.
