@@ -2,11 +2,14 @@ package staticfiles
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/feature"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
 	"github.com/meshgw/meshgw/dataplane/protocol/problem"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 // freeBody is the size of a body that the basic cost of a request covers in the memory budget.
@@ -19,6 +22,7 @@ type labels struct {
 	immutable, private bool
 	variesByEncoding   bool
 	isFallback         bool
+	hasRouteLifetime   bool // the route's response_headers say how long browsers may keep the file
 }
 
 // sharedResponse is a response that all requests with the same labels can use.
@@ -30,6 +34,7 @@ type sharedResponse struct {
 // respond returns the response with f, and the hook that closes the file. It may also reject the request.
 func respond(x *exchange.Exchange, found *search, f *file, l labels) (*feature.Response, feature.Hook, error) {
 	status, part := evaluate(x.Fields, f)
+	l.hasRouteLifetime = givesLifetime(x.Route.ResponseHeaders, status, l.private)
 	switch status {
 	case 304:
 		return &feature.Response{
@@ -116,6 +121,10 @@ func (l labels) bodyFields(f *file) []message.Field {
 
 func (l labels) cacheControl() string {
 	switch {
+	case l.hasRouteLifetime && l.private:
+		return "private"
+	case l.hasRouteLifetime:
+		return ""
 	case l.immutable && l.private:
 		return "private, max-age=31536000, immutable"
 	case l.immutable:
@@ -124,6 +133,30 @@ func (l labels) cacheControl() string {
 		return "private, no-cache"
 	}
 	return "no-cache"
+}
+
+// givesLifetime reports whether a route's headers give a file a lifetime, which the default Cache-Control would defeat.
+// edits may be nil.
+func givesLifetime(edits *routetable.HeaderEdit, status int, isPrivate bool) bool {
+	if status == 304 { // its headers replace those that the browser has stored from a 200
+		status = 200
+	}
+	edit := edits.ForStatus(status)
+	if edit == nil {
+		return false
+	}
+	isLifetime := func(f routetable.Field) bool {
+		if f.Name == "cache-control" {
+			return strings.Contains(strings.ToLower(f.Value), "max-age")
+		}
+		return f.Name == "expires"
+	}
+	if slices.ContainsFunc(edit.Set, isLifetime) || slices.ContainsFunc(edit.Add, isLifetime) {
+		return true
+	}
+	// A private file always has Cache-Control, so set_if_absent could not supply it.
+	isCacheControl := func(f routetable.Field) bool { return f.Name == "cache-control" }
+	return !isPrivate && slices.ContainsFunc(edit.SetIfAbsent, isCacheControl)
 }
 
 func (l labels) vary() string {
