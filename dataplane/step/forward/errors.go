@@ -84,6 +84,9 @@ func (fw *Forwarder) exchangeFailure(x *exchange.Exchange, err error) record {
 	note := x.Attempt.Endpoint.NoteError(err)
 	r := exchangeEnding(x, err, note != "").record()
 	r.Detail += note
+	if (r.ending == closedEarly || r.ending == invalidResponse) && isGRPCOverHTTP1(x) {
+		r.Detail += grpcNeedsHTTP2
+	}
 	switch r.ending {
 	case unprocessed, crowdedOut:
 		if x.Attempt.Upload != nil {

@@ -81,6 +81,8 @@ func (fw *Forwarder) roundTrip(x *exchange.Exchange, e *endpoint.Endpoint, begun
 			return brokenOff.because(*x.Attempt.UploadError())
 		case err == nil && hasIgnoredBody(x):
 			return fw.ignoredBodyFailure(x)
+		case err == nil && refusesGRPCOverHTTP1(x):
+			return grpcRefusal(x)
 		case err == nil:
 			return fw.responseRecord(x)
 		case errors.Is(err, errBodyWithheld):
