@@ -51,6 +51,7 @@ func (a *Access) checkRequest(x *exchange.Exchange) bool {
 	case !r.AdmitsAddress(x.Client), isForwarded && !a.admitsForwarded(x, routeAdmits):
 		return denyAddress(x, a.Denied.Route)
 	case r.MaxBody > 0 && x.Length > r.MaxBody && !x.GRPC:
+		a.noteTokenTenant(x)
 		return x.Result.Reject(problem.BodyTooLarge())
 	case !a.Limits.checkGuesses(x):
 		return false

@@ -88,3 +88,13 @@ func tenantFromClaims(x *exchange.Exchange, claims exchange.Claims) *authError {
 	}
 	return nil
 }
+
+// noteTokenTenant sets the tenant of a request that is rejected before authentication, if it has a valid JWT. The
+// request can then be found under its tenant. No service is asked, and package observe looks up API keys itself.
+func (a *Access) noteTokenTenant(x *exchange.Exchange) {
+	for i := range x.Route.Auth.Methods {
+		if m := &x.Route.Auth.Methods[i]; m.JWT != nil && a.Authn.checkToken(x, m, a) == nil {
+			return
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/meshgw/meshgw/dataplane/credentials"
 	"github.com/meshgw/meshgw/dataplane/exchange"
 	"github.com/meshgw/meshgw/dataplane/protocol/grpc"
 	"github.com/meshgw/meshgw/dataplane/protocol/message"
@@ -190,7 +191,34 @@ func tenantName(x *exchange.Exchange) string {
 	if x.APIKey.Tenant == "" && x.Tenant != nil {
 		return x.Tenant.Name
 	}
+	isUnidentified := x.APIKey.Tenant == "" && x.Result.Problem != nil && !x.Authenticated
+	if isUnidentified && x.Route != nil && x.Route.Auth != nil {
+		return keyOwner(x)
+	}
 	return x.APIKey.Tenant
+}
+
+// keyOwner returns the tenant whose API key a request has, for a request that was rejected before authentication. The
+// key is looked up only now, because the response must not reveal whether it is valid.
+func keyOwner(x *exchange.Exchange) string {
+	query := x.QueryKeys
+	if len(query) == 0 { // matching may have ended before it removed the keys from the query
+		query = x.Query
+	}
+	for i := range x.Route.Auth.Methods {
+		method := x.Route.Auth.Methods[i].APIKey
+		if method == nil {
+			continue
+		}
+		key, count := credentials.FindKey(method, x.Fields, query)
+		if count != 1 {
+			continue
+		}
+		if t, _, _ := x.Route.Table.IdentifyAPIKey(x.Route.CompiledRoute, method.Header, key); t != nil {
+			return t.Name
+		}
+	}
+	return ""
 }
 
 // appendMilliseconds appends d in milliseconds, with up to three decimals.
