@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -16,6 +17,20 @@ const statusPrefix = "status "
 
 // StatusReason returns the failure of a health check whose response has the wrong status.
 func StatusReason(status int) string { return statusPrefix + strconv.Itoa(status) }
+
+const checkedAtPrefix = " (checked at "
+
+// CheckedAt adds to a failure the URL of a health check that does not connect as requests do.
+func CheckedAt(failure, url string) string { return failure + checkedAtPrefix + url + ")" }
+
+// CheckedURL returns the URL that CheckedAt has added to a text, or an empty string.
+func CheckedURL(text string) string {
+	_, rest, _ := strings.Cut(text, checkedAtPrefix)
+	if url, _, isComplete := strings.Cut(rest, ")"); isComplete {
+		return url
+	}
+	return ""
+}
 
 // ReasonSource is the mechanism by which the nodes of a region have taken an endpoint out of service.
 type ReasonSource string
@@ -51,4 +66,11 @@ func ParseReason(text string) Reason {
 func (r Reason) IsWrongAnswer() bool {
 	hasAnswered := strings.HasPrefix(r.Failure, statusPrefix) || strings.Contains(r.Failure, UnexpectedAnswer)
 	return r.Source == ByCheck && hasAnswered
+}
+
+// MayBeWrongHost reports whether a health check has got a status with which frameworks reject an unknown Host header.
+// Django sends 400, and Rails sends 403.
+func (r Reason) MayBeWrongHost() bool {
+	hasStatus := func(status int) bool { return strings.HasPrefix(r.Failure, StatusReason(status)) }
+	return slices.ContainsFunc([]int{400, 403, 421}, hasStatus)
 }

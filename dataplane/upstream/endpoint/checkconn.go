@@ -75,6 +75,18 @@ func (e *Endpoint) checkAddress() routetable.Address {
 	return a.At(a.Host, a.CheckPort)
 }
 
+// checkPortURL returns the URL of a check's own port. It lacks the check's path, which may contain a secret.
+func (e *Endpoint) checkPortURL(spec *routetable.HealthCheck) string {
+	scheme := "http://"
+	switch {
+	case spec.Path == "":
+		scheme = "tcp://"
+	case spec.TLS:
+		scheme = "https://"
+	}
+	return scheme + e.checkAddress().HostPort
+}
+
 // checkConnection is the health check without a path. It opens a connection, and then sends and expects the check's texts.
 func (e *Endpoint) checkConnection(ctx context.Context, spec *routetable.HealthCheck) error {
 	connect := e.checkDialer(spec)

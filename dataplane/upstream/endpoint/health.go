@@ -269,6 +269,9 @@ func (e *Endpoint) runCheck(spec *routetable.HealthCheck) {
 	case !spec.IsGood(status):
 		failure = failover.StatusReason(status)
 	}
+	if failure != "" && e.Configured.CheckPort != 0 {
+		failure = failover.CheckedAt(failure, e.checkPortURL(spec))
+	}
 	h := e.health
 	h.mu.Lock()
 	defer h.mu.Unlock()

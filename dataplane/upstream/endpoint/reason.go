@@ -44,6 +44,9 @@ func (e *Endpoint) Status(now time.Time) failover.State {
 // if it did.
 func (e *Endpoint) reason(state failover.State) string {
 	if state.Status != failover.Closed {
+		if failover.ParseReason(state.Reason).MayBeWrongHost() {
+			return state.Reason + "; if the service accepts only its own names, set health_check.host to one of them"
+		}
 		return e.explain(state.Reason)
 	}
 	if f := e.health.connectivity.fault.Load(); f != nil {
