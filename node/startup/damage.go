@@ -55,6 +55,15 @@ func (d *Damage) guardingFiles() []string {
 	})
 }
 
+// unreplaced returns the files that were set aside, except those of replicated states whose damage has ended.
+func (d *Damage) unreplaced() []string {
+	unrecovered := d.dir.UnrecoveredFiles()
+	return slices.DeleteFunc(d.dir.Damaged(), func(name string) bool {
+		isReplicated := slices.ContainsFunc(d.rows, func(row saved.Row) bool { return row.HasFile(name) })
+		return isReplicated && !slices.Contains(unrecovered, name)
+	})
+}
+
 // Accept ends the damage of some of Files, because a peer has sent their entries or an operator does without them.
 func (d *Damage) Accept(files []string) error {
 	var errs []error

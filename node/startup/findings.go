@@ -34,7 +34,7 @@ func (s *Startup) Problems(self *local.Node, mesh *gossip.Mesh) Problems {
 	dir, _ := filepath.Abs(self.Config.DataDir)
 	p := Problems{
 		Locked:      pathsIn(dir, s.fetcher.cfg.States.Locked()),
-		Damaged:     pathsIn(dir, self.Dir.Damaged()),
+		Damaged:     pathsIn(dir, s.damage.unreplaced()),
 		Seeds:       mesh.UnreachedSeeds(),
 		OtherMeshes: s.fetcher.cfg.Record.Refusals(),
 	}
