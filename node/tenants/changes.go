@@ -116,6 +116,7 @@ func (s *Store) SuspendTenant(ctx context.Context, name string, o api.TenantOpti
 	return s.changeTenant(ctx, change{
 		tenant:        name,
 		TenantOptions: o,
+		endsAccess:    true,
 		fill: func(d *draft) error {
 			return d.setSuspension(name, &record{time: secondsOf(d.now)})
 		},
@@ -163,7 +164,7 @@ func (s *Store) RemoveTenant(ctx context.Context, name string, o api.TenantOptio
 		}
 		return nil
 	}
-	result, err := s.changeTenant(ctx, change{tenant: name, TenantOptions: o, fill: remove})
+	result, err := s.changeTenant(ctx, change{tenant: name, TenantOptions: o, endsAccess: true, fill: remove})
 	result.Tenant = removed
 	return result, err
 }

@@ -22,6 +22,7 @@ type change struct {
 
 	isExclusive bool // see Store.commitMu
 	isSignUp    bool // see meshForSignUp
+	endsAccess  bool // it rejects requests that were allowed before
 
 	// fill checks the change against the index, and adds its entries to the draft. Its errors are *api.Problem.
 	fill func(*draft) error
@@ -66,6 +67,9 @@ func (s *Store) commit(ctx context.Context, c change) (warnings []string, wait *
 	}
 	for _, gap := range placement.Gaps(d.tables[0], d.placed, nil, maxWarnings) {
 		d.warn("%s", gap)
+	}
+	if c.Wait != "all" && !c.DryRun && c.endsAccess {
+		s.warnOfUnreached(d)
 	}
 	if c.Wait != "" && !c.DryRun {
 		wait = s.await(ctx, slices.AppendSeq(slices.Concat(d.relied, d.reliedHistory), maps.Keys(d.writes)), c)

@@ -184,7 +184,7 @@ func (s *Store) RevokeTenantKey(
 		name, err = d.revokeKeys(tenant, selected)
 		return err
 	}
-	result, err := s.changeTenant(ctx, change{tenant: tenant, TenantOptions: o, fill: revoke})
+	result, err := s.changeTenant(ctx, change{tenant: tenant, TenantOptions: o, endsAccess: true, fill: revoke})
 	if err != nil {
 		return result, err
 	}

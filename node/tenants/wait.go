@@ -6,6 +6,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/state/confirm"
+	"github.com/meshgw/meshgw/internal/text/prose"
 )
 
 // ConfirmService is the service by which a node learns that another node has saved a change. The request has the
@@ -22,6 +23,25 @@ func (s *Store) ServeConfirm(entries []byte) ([]byte, error) {
 	err := s.Accept(entries)
 	s.Values().SkipChanges(maxPushed) // the caller spreads a large change
 	return []byte("{}"), err
+}
+
+// warnOfUnreached names the failed members, which may be running behind a partition and still grant the access that a
+// change has ended.
+func (s *Store) warnOfUnreached(d *draft) {
+	if s.mesh.Members == nil {
+		return
+	}
+	var names []string
+	for _, m := range s.mesh.Members() {
+		if !m.FailedAt.IsZero() {
+			names = append(names, m.Name)
+		}
+	}
+	if len(names) > 0 {
+		const maxNamed = 10
+		d.warn("this node cannot reach %s. A node that is cut off grants the access until the change reaches it. "+
+			"To be sure, repeat the change with --wait all", prose.List(names, maxNamed))
+	}
 }
 
 // await waits until the nodes that c.Wait names have saved some entries.
