@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -69,6 +70,33 @@ routes: [{name: app, respond: {status: 200}, limits: [wide, narrow]}]`)
 		body := g.Get("/").Body
 		if got := log.next(t); got != (accessLine{Status: 429, Limit: "narrow"}) || !strings.Contains(body, detail) {
 			t.Errorf("%s: got %+v and the body %s", rate, got, body)
+		}
+	}
+}
+
+func TestARejectionBeforeAuthenticationIsLoggedWithItsTenant(t *testing.T) {
+	g, log := startLogged(t, `
+routes: [{name: app, respond: {status: 200}, max_body: 1, auth: [{api_key: {query: key}}]}]`)
+	for _, test := range []struct {
+		target, key, body string
+		want              accessLine
+	}{
+		{"/", "right", "large", accessLine{Status: 413, Tenant: "acme"}},
+		{"/", "wrong", "large", accessLine{Status: 413}},
+		{"/a%2Fb", "right", "", accessLine{Status: 400, Tenant: "acme"}},
+		{"/a%2Fb?key=right", "", "", accessLine{Status: 400, Tenant: "acme"}},
+	} {
+		request, _ := http.NewRequest(http.MethodPost, g.URL+test.target, strings.NewReader(test.body))
+		if test.key != "" {
+			request.Header.Set("X-Api-Key", test.key)
+		}
+		response, err := g.Client.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		response.Body.Close()
+		if got := log.next(t); got != test.want {
+			t.Errorf("%+v: got %+v", test, got)
 		}
 	}
 }
