@@ -9,6 +9,7 @@ import (
 	"github.com/meshgw/meshgw/node/backup"
 	"github.com/meshgw/meshgw/node/certificates"
 	"github.com/meshgw/meshgw/node/limits"
+	"github.com/meshgw/meshgw/node/limits/books"
 	"github.com/meshgw/meshgw/node/members"
 	"github.com/meshgw/meshgw/node/tenants"
 	"github.com/meshgw/meshgw/node/tenants/usage"
@@ -98,6 +99,7 @@ func (n *Node) usageAdmin() usage.Admin {
 	return usage.Admin{
 		Limits:     n.limitAdmin(),
 		Books:      n.limitState.Books(),
+		Peers:      func() []books.Peer { return n.limitMesh.Peers() },
 		Statements: n.statements,
 		Damage:     n.damage,
 		Node:       n.self.Config.Node.Name,

@@ -65,7 +65,7 @@ func (r Survey) members() api.Check {
 		mismatches,
 		r.reported("gossip_key_retired"),
 		r.reported("other_mesh"),
-		r.reported("own_quota_ignored", "tenant_schedule_ignored"),
+		r.reported("counts_missing", "own_quota_ignored", "tenant_schedule_ignored"),
 		r.reported("drain_forgotten"),
 		r.reported("restart_needed", "settings_invalid"),
 		r.reported("no_routes"),

@@ -356,7 +356,8 @@ func (all *upstreamReports) test(s unhealthyEndpoint) string {
 	}
 	nodes := slices.Concat(all.out.nodes[s], slices.Sorted(maps.Keys(all.regions)))
 	at := slices.IndexFunc(nodes, func(node string) bool { return all.regions[node] == s.region })
-	return OnNode(nodes[max(0, at)], testEndpoint(s.url))
+	url := cmp.Or(failover.CheckedURL(all.causesOf(s)), s.url)
+	return OnNode(nodes[max(0, at)], testEndpoint(url))
 }
 
 // withoutFailover notes upstreams that cannot fail over, in one note for each reason.

@@ -20,6 +20,7 @@ import (
 type Admin struct {
 	Limits     limits.Admin
 	Books      *books.Books
+	Peers      func() []books.Peer
 	Statements *Statements
 	Damage     Damage
 	Node       string
