@@ -31,6 +31,8 @@ func serveHealth(w http.ResponseWriter, r *http.Request) {
 		flush(strings.Repeat(" ", 9000) + "Hea")
 		flush("lthy")
 		<-r.Context().Done()
+	case "/django":
+		w.WriteHeader(http.StatusBadRequest)
 	case "/degraded":
 		flush("Degraded")
 	case "/endless":
@@ -117,6 +119,8 @@ func TestHealthChecksWithPortsAndTexts(t *testing.T) {
 		"endless-body":      {plain, `path: /endless, expect: Healthy`, lacks},
 		"silent-body":       {plain, `path: /silent, expect: Healthy`, "health check fails"},
 		"status-first":      {plain, `path: /missing, expect: Healthy`, "status 404"},
+		"unknown-host":      {plain, `path: /django`, "set health_check.host"},
+		"failing-port":      {lines, `path: /missing, port: "${PLAIN}"`, "(checked at http://127.0.0.1:" + env["PLAIN"] + ")"},
 		"port-without-path": {`endpoints: ["https://127.0.0.1:${SECURE}/base"]`, `path: /degraded, port: "${PLAIN}"`, ""},
 		"own-check-port":    {`endpoints: [{url: "http://127.0.0.1:${LINES}", check_port: "${PLAIN}"}]`, `path: /degraded, port: "${LINES}"`, ""},
 		"tls-port":          {lines + trusted, `path: /degraded, port: "${SECURE}", tls: true`, ""},
