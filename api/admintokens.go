@@ -19,7 +19,7 @@ const (
 type AdminToken struct {
 	Name      string    `json:"name"`             // Several tokens with the same role can share a name.
 	ID        string    `json:"id"`               // Distinguishes the tokens that share a name. It is not secret.
-	Role      string    `json:"role"`             // One of `read`, `write`, `source`, `purge` and `tenants`.
+	Role      string    `json:"role"`             // One of `read`, `write`, `source`, `purge`, `tenants`, `team:NAME` and `team-read:NAME`.
 	State     string    `json:"state"`            // One of `active`, `expired` and `revoked`.
 	CreatedBy string    `json:"created_by"`       // The caller that created it, as NAME@ADDRESS.
 	CreatedAt time.Time `json:"created_at"`       // When it was created.
@@ -43,14 +43,14 @@ type AdminTrust struct {
 // AdminTokenRequest is the body of POST /v1/tokens.
 type AdminTokenRequest struct {
 	Name    string `json:"name"`    // The name under which the token's changes appear.
-	Role    string `json:"role"`    // One of `read`, `write`, `source`, `purge` and `tenants`.
+	Role    string `json:"role"`    // One of `read`, `write`, `source`, `purge`, `tenants`, `team:NAME` and `team-read:NAME`.
 	Expires string `json:"expires"` // A duration such as `90d`, a date, a time in RFC 3339, or `never`.
 }
 
 // AdminRuleRequest is the body of POST /v1/tokens/trust.
 type AdminRuleRequest struct {
 	Name    string     `json:"name"`    // The name of the rule.
-	Role    string     `json:"role"`    // Either `read` or `write`.
+	Role    string     `json:"role"`    // One of `read`, `write`, `team:NAME` and `team-read:NAME`.
 	Expires string     `json:"expires"` // A duration such as `90d`, a date, a time in RFC 3339, or `never`.
 	Trust   AdminTrust `json:"trust"`   // The tokens that get the role.
 }

@@ -29,6 +29,9 @@ type RequestFilter struct {
 
 	// HasError selects the requests with any error code of the gateway.
 	HasError bool
+
+	// Team is set by the admin server, and selects the requests of that team's routes. Clients use Client.WithTeam.
+	Team string
 }
 
 // Query returns f as the query of GET /v1/requests.

@@ -14,6 +14,7 @@ type RouteSummary struct {
 	Auth   []string `json:"auth"`             // the methods of authentication, such as jwt
 	Limits []string `json:"limits"`           // the names of the route's limits
 	Source string   `json:"source,omitempty"` // the controller that owns the route
+	Team   string   `json:"team,omitempty"`   // The team that owns the route.
 
 	Conditions []string `json:"conditions"`      // The same as `match`, but with paths as a route file has them, such as `GET path_prefix: /orders`.
 	Allow      []string `json:"allow,omitempty"` // The only networks whose clients the route accepts. It is absent if the route has no `allow`.

@@ -15,6 +15,7 @@ type Changeset struct {
 	At       time.Time `json:"at,omitzero"`       // When the change was made.
 	By       string    `json:"by,omitempty"`      // Who or what made the change, such as the name of an admin token.
 	Message  string    `json:"message,omitempty"` // The reason that the user gave. For a rollback without a reason, it names the restored version.
+	Team     string    `json:"team,omitempty"`    // The team for which the change was made.
 	Conflict bool      `json:"conflict"`          // Whether a concurrent edit overwrote a part of the change.
 	Changes  []Change  `json:"changes"`           // The changed objects. The first 1,000 have a diff.
 }
@@ -65,7 +66,14 @@ type ApplyOptions struct {
 	// "route/cart,upstream/cart". Objects that do not exist are ignored.
 	Delete string
 
-	// Restricted is set by the admin server if the caller does not have the role write. The caller then sees no
+	// Team is set by the admin server if the caller acts for a team. The change then reaches only that team's objects.
+	// Clients use Client.WithTeam.
+	Team string
+
+	// ReadOnly is set by the admin server if the caller's role only reads. The file then cannot use hidden values.
+	ReadOnly bool
+
+	// Restricted is set by the admin server if the caller has the role source. The caller then sees no
 	// values that may be secret, cannot use hidden values, and cannot write objects that affect the routes of others.
 	Restricted bool
 

@@ -18,6 +18,8 @@ type TrialOptions struct {
 type Trials struct {
 	Running *Trial  `json:"running"` // The running trial, or null.
 	Ended   []Trial `json:"ended"`   // The trials that have ended, newest first.
+
+	Busy bool `json:"busy,omitempty"` // Whether a trial is running that the caller, a team, may not see.
 }
 
 // Trial is a canary rollout: a change of the route table that a share of the clients gets first.
@@ -25,6 +27,7 @@ type Trial struct {
 	ID        string    `json:"id"`                // The trial's ID, as NUMBER@NODE.
 	At        time.Time `json:"at"`                // When the trial began, by the clock of the node where it began.
 	By        string    `json:"by,omitempty"`      // The caller that started the trial.
+	Team      string    `json:"team,omitempty"`    // The team for which the trial was started.
 	Message   string    `json:"message,omitempty"` // The reason that the user gave for the change.
 	Share     float64   `json:"share"`             // The share of the clients that get the new route table, from 0 to 1.
 	Steps     []float64 `json:"steps"`             // The share of each step, from 0 to 1.

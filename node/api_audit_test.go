@@ -17,7 +17,7 @@ import (
 
 // The calls other than GET that get no record if they succeed, and those whose records name no object.
 var (
-	unrecordedCalls = []string{"POST /v1/envoys/report", "POST /v1/routes/validate", "POST /v1/routes/check", "POST /v1/endpoint-sets/renew"}
+	unrecordedCalls = []string{"POST /v1/envoys/report", "POST /v1/routes/validate", "POST /v1/routes/check", "POST /v1/routes/diff", "POST /v1/endpoint-sets/renew"}
 	callsOfNoObject = []string{
 		"POST /v1/features/login/logout", "POST /v1/features/enrollment/invite", "POST /v1/features/enrollment/cancel",
 		"POST /v1/accept-loss", // of a node that has lost nothing

@@ -61,6 +61,7 @@ func (n *Node) publishTables() {
 		Ref:     s.Ref,
 		Table:   s.Table,
 		All:     s.All,
+		Team:    s.Team,
 		Split:   s.Split,
 		Key:     s.Key,
 		Preview: s.Preview,

@@ -76,6 +76,17 @@ func (t tableMesh) UnknownRegions(spec *routetable.Spec) routetable.Problems {
 	return t.n.knownRegions().Warnings(spec)
 }
 
+func (t tableMesh) TeamNameConflict(name string) string {
+	if _, isRegion := t.n.knownRegions()[name]; isRegion {
+		return "a region has this name: choose another one"
+	}
+	if secret := t.n.secrets.OfOthers(name); secret != "" {
+		return "secret " + secret + " has the team's prefix, but does not belong to it: " +
+			"choose another name, or remove the secret and store it again with --team " + name
+	}
+	return ""
+}
+
 func (t tableMesh) MissingSecrets(table *routetable.Table) routetable.Problems {
 	return t.n.secrets.Missing(table)
 }

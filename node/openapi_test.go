@@ -122,6 +122,7 @@ func (d *description) changeRoutes(gateway string) {
 		"routes": [{"name": "orders", "match": [{"path_prefix": "/orders"}], "upstream": "orders", "limits": ["all"], "cache": {}}]}`, service.URL)
 	d.call("POST /v1/routes/validate", file, http.StatusOK)
 	d.call("POST /v1/routes/check", file, http.StatusOK)
+	d.call("POST /v1/routes/diff?prune=true", file, http.StatusOK)
 	d.call("POST /v1/routes?dry_run=true&prune=true", file, http.StatusOK)
 	d.call("POST /v1/routes?wait=all&timeout=1m&message=first&now=true", file, http.StatusOK)
 	d.call("POST /v1/features/cache/purge", `{"route": "orders", "prefixes": ["/orders"], "wait": "all", "timeout": "1m"}`, http.StatusOK)

@@ -74,7 +74,7 @@ func (t *clientFlags) client() (*api.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errUsage, err)
 	}
-	return c, nil
+	return withTeamOf(t.command, c)
 }
 
 // bearerToken returns the token that the user has given, or "".

@@ -137,8 +137,12 @@ func beginDrain(
 	}
 	printEditWarnings(warn, c.Warnings)
 	if len(c.UsedBy) > 0 {
+		var drained []string
+		for _, drain := range c.Drains {
+			drained = append(drained, drain.Upstream)
+		}
 		return 0, fmt.Errorf("%s is drained for %s, but cannot be stopped, because other upstreams still use it: %s",
-			ask.URL, strings.Join(ask.Upstreams, ", "), strings.Join(c.UsedBy, ", "))
+			ask.URL, strings.Join(drained, ", "), strings.Join(c.UsedBy, ", "))
 	}
 	return c.RoutesVersion, nil
 }

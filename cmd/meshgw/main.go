@@ -123,7 +123,7 @@ or the node could not be reached.`,
 	cli.Group(root)
 	addSection(root, "Run a gateway", agentCommand(), demoCommand())
 	addSection(root, "Configure routes and traffic",
-		routesCommand(), tenantCommand(), endpointCommand(), endpointSetCommand(), regionCommand(),
+		routesCommand(), teamCommand(), tenantCommand(), endpointCommand(), endpointSetCommand(), regionCommand(),
 		banCommand(), logoutCommand(), maintenanceCommand(), cacheCommand(), importCommand())
 	addSection(root, "Monitor and troubleshoot",
 		statusCommand(), readyCommand(), doctorCommand(), topCommand(),
@@ -134,6 +134,7 @@ or the node could not be reached.`,
 		acceptLossCommand())
 	addSection(root, "Manage keys, certificates and secrets",
 		keygenCommand(), keysCommand(), certCommand(), secretCommand(), tokenCommand())
+	addTeamFlags(root)
 	addNameCompletion(root)
 	addGuesses(root)
 	if man := manCommand(); man != nil {

@@ -139,12 +139,20 @@ func printHistory(w io.Writer, all []api.Changeset, ended []api.Trial) error {
 			conflict = "yes"
 		}
 		at := c.At.Local().Format(time.DateTime)
-		printf(t, "%s\t%s\t%s\t%d\t%s\t%s\n", c.ID, at, orDash(c.By), len(c.Changes), conflict, c.Message)
+		printf(t, "%s\t%s\t%s\t%d\t%s\t%s\n", c.ID, at, authorText(c), len(c.Changes), conflict, c.Message)
 	}
 	for _, e := range ended {
 		printEndedTrial(t, e)
 	}
 	return t.Flush()
+}
+
+// authorText says who made a change, and for which team.
+func authorText(c api.Changeset) string {
+	if c.Team != "" {
+		return c.By + " (team " + c.Team + ")"
+	}
+	return orDash(c.By)
 }
 
 // printHistoryDiffs prints each changeset, followed by the differences of its objects.
@@ -153,7 +161,7 @@ func printHistoryDiffs(w io.Writer, all []api.Changeset) {
 		if i > 0 {
 			printf(w, "\n")
 		}
-		printf(w, "version %s, %s, by %s", c.ID, c.At.Local().Format(time.DateTime), orDash(c.By))
+		printf(w, "version %s, %s, by %s", c.ID, c.At.Local().Format(time.DateTime), authorText(c))
 		if c.Conflict {
 			printf(w, ", partly overwritten by a concurrent edit")
 		}
@@ -170,6 +178,9 @@ const failureWatch = time.Second
 
 // printFailures prints a finding of the doctor that requests fail since this version.
 func printFailures(ctx context.Context, w io.Writer, client *api.Client, version uint64) {
+	if caller, err := client.Caller(ctx); err == nil && caller.Team != "" {
+		return // teams may not ask the doctor
+	}
 	if !loop.Pause(ctx, failureWatch) {
 		return
 	}

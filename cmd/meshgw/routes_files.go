@@ -22,6 +22,8 @@ import (
 type routeFiles struct {
 	file *routefile.File
 	doc  []byte // what is sent to the node, with environment variables replaced
+
+	isOfReader bool // the token only reads, so the node is asked for a diff instead of a dry run
 }
 
 // readRouteFiles reads files, and prints the warnings that the node cannot give; - is standard input.
@@ -83,11 +85,18 @@ func (f *routeFiles) apply(
 func (f *routeFiles) send(ctx context.Context, client *api.Client, o api.ApplyOptions) (api.Applied, error) {
 	checked := o
 	checked.CheckGuards = o.Source != ""
-	applied, err := client.Apply(ctx, f.doc, checked)
+	applied, err := f.call(ctx, client, checked)
 	if p, _ := errors.AsType[*api.Problem](err); checked.CheckGuards && p.IsTooOld() {
 		return applyWithoutGuardCheck(ctx, client, f.doc, o)
 	}
 	return applied, err
+}
+
+func (f *routeFiles) call(ctx context.Context, client *api.Client, o api.ApplyOptions) (api.Applied, error) {
+	if f.isOfReader {
+		return client.Diff(ctx, f.doc, o)
+	}
+	return client.Apply(ctx, f.doc, o)
 }
 
 // checkEmptied returns an error if --source would delete all objects of a kind, although the files do not say that
@@ -98,7 +107,7 @@ func (f *routeFiles) checkEmptied(ctx context.Context, client *api.Client, o api
 		return nil
 	}
 	o.DryRun = true
-	planned, err := client.Apply(ctx, f.doc, o)
+	planned, err := f.call(ctx, client, o)
 	if err != nil {
 		return f.locatedError(err)
 	}

@@ -18,7 +18,7 @@ func routesListCommand() *cobra.Command {
 		Use:   "list",
 		Short: "List the routes with their hosts, paths and actions",
 		Long: `list prints one line for each route, ordered by name. ADDRESSES has the networks that the
-route allows and denies. SOURCE is the controller that owns the route.
+route allows and denies. SOURCE is the controller or team that owns the route.
 'meshgw routes get' prints the complete definitions.`,
 		Example: "  meshgw routes list\n  meshgw routes list -o json",
 		Args:    cli.NoArgs,
@@ -34,6 +34,9 @@ func printRouteList(w io.Writer, routes []api.RouteSummary) error {
 	t := newTable(w)
 	printf(t, "NAME\tHOSTS\tMATCH\tACTION\tADDRESSES\tAUTH\tLIMITS\tSOURCE\n")
 	for _, r := range routes {
+		if r.Team != "" {
+			r.Source = "team " + r.Team
+		}
 		printf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
 			r.Name, cmp.Or(firstFew(r.Hosts), "*"), cmp.Or(firstFew(r.Conditions), "all requests"), r.Action,
 			addressesText(r), orDash(firstFew(r.Auth)), orDash(firstFew(r.Limits)), orDash(r.Source))

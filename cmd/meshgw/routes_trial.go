@@ -43,7 +43,9 @@ func trialShowCommand() *cobra.Command {
 		Args:    cli.NoArgs,
 	}
 	return withResult(cmd, (*api.Client).Trials, func(w io.Writer, all api.Trials) error {
-		if all.Running == nil {
+		if all.Busy {
+			printf(w, "a trial that is not your team's is running\n")
+		} else if all.Running == nil {
 			printf(w, "no trial is running\n")
 		} else {
 			printTrial(w, all.Running)

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/cmd/internal/cli"
 	"github.com/meshgw/meshgw/dataplane/feature/login"
 	"github.com/meshgw/meshgw/routetable"
@@ -16,24 +18,41 @@ import (
 func validateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "validate FILE...",
-		Short: "Check route files without a node",
+		Short: "Check route files, without a node or against the mesh",
 		Long: `validate reads the files as one configuration, and prints every error with its file, line and
 column. It exits with 1 if the files are not valid. FILE may be - for standard input.
 
 With --strict, a warning also makes it exit with 1. Each warning ends with its name in
 brackets. To accept a warning, list its name in ignore_warnings of the route, upstream or limit.
-A warning that a guard does not hold is an error, unless it is accepted in that way.`,
-		Example: "  meshgw routes validate routes.yaml\n  meshgw routes validate --strict upstreams.yaml routes/*.yaml",
+A warning that a guard does not hold is an error, unless it is accepted in that way.
+
+With --mesh, a node checks the files together with its route table. They can then refer to
+the limits and upstreams of others, and a team's files are checked against its areas. The
+roles read and team-read are enough for this.`,
+		Example: "  meshgw routes validate routes.yaml\n  meshgw routes validate --strict upstreams.yaml routes/*.yaml\n  meshgw routes validate --mesh --strict routes.yaml",
 		Args:    cobra.MinimumNArgs(1),
 	}
 	output := addOutputFlag(cmd, "text", "json")
 	strict := cmd.Flags().Bool("strict", false, "exit with 1 if there is a warning")
+	mesh := cmd.Flags().Bool("mesh", false, "have a node check the files together with the mesh's route table")
+	flags := addClientFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		for _, name := range []string{"team", "admin", "token", "ca", "cert", "key"} {
+			if cmd.Flags().Changed(name) && !*mesh {
+				return fmt.Errorf("%w: --%s needs --mesh", errUsage, name)
+			}
+		}
 		sources, err := readSources(cmd.Context(), args, cmd.InOrStdin())
 		if err != nil {
 			return err
 		}
-		spec, problems := checkedSpec(sources)
+		var spec *routetable.Spec
+		var problems routetable.Problems
+		if !*mesh {
+			spec, problems = checkedSpec(sources)
+		} else if spec, problems, err = checkedInMesh(cmd.Context(), flags, sources); err != nil {
+			return err
+		}
 		hasFailed := problems.Err() != nil || (*strict && len(problems) > 0)
 		if output.value == "json" {
 			err = printJSON(cmd.OutOrStdout(), problems)
@@ -93,6 +112,31 @@ func validSummary(files int, spec *routetable.Spec) string {
 		}
 	}
 	return "valid: " + counted(files, "file") + " with " + strings.Join(parts, ", ")
+}
+
+// checkedInMesh is like checkedSpec, but has a node validate the files. An error means that the node has not judged them.
+func checkedInMesh(
+	ctx context.Context, flags *clientFlags, sources []routefile.Source,
+) (*routetable.Spec, routetable.Problems, error) {
+	client, err := flags.client()
+	if err != nil {
+		return nil, nil, err
+	}
+	file, err := decode(sources)
+	if err != nil {
+		return nil, check(sources), nil
+	}
+	f := &routeFiles{file: file}
+	if f.doc, err = file.EncodeForNode(); err != nil {
+		return nil, nil, err
+	}
+	problems := append(routetable.Problems{}, file.Warnings()...)
+	problems = append(problems, file.Locate(publicCookieDomains(file.Spec))...)
+	result, err := client.Review(ctx, f.doc)
+	if p, ok := errors.AsType[*api.Problem](err); ok && len(p.Errors) > 0 {
+		return file.Spec, append(problems, f.located(routetable.Error, p.Errors)...), nil
+	}
+	return file.Spec, append(problems, f.located(routetable.Warning, result.Warnings)...), err
 }
 
 // publicCookieDomains reports each cookie_domain that a node would reject as a public suffix.

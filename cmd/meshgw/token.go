@@ -40,7 +40,8 @@ token, create another token with the same name and role, and then expire the old
 		Args:    cobra.ExactArgs(1),
 	}
 	var ask api.AdminTokenRequest
-	cmd.Flags().StringVar(&ask.Role, "role", "", "the token's role: read, write, source, purge or tenants (required)")
+	cmd.Flags().StringVar(&ask.Role, "role", "",
+		"the token's role: read, write, source, purge, tenants, team:NAME or team-read:NAME (required)")
 	cmd.Flags().StringVar(&ask.Expires, "expires", "", tokenExpiryUsage)
 	create := func(client *api.Client, name string) (api.AdminTokenChange, error) {
 		ask.Name = name
@@ -68,7 +69,8 @@ Repeating an active rule changes nothing.`,
 	}
 	var ask api.AdminRuleRequest
 	flags := cmd.Flags()
-	flags.StringVar(&ask.Role, "role", "", "the role that the rule gives: read or write (required)")
+	flags.StringVar(&ask.Role, "role", "",
+		"the role that the rule gives: read, write, team:NAME or team-read:NAME (required)")
 	flags.StringVar(&ask.Expires, "expires", "", tokenExpiryUsage)
 	flags.StringVar(&ask.Trust.Issuer, "issuer", "", "the provider's `URL`, exactly as in the claim iss (required)")
 	flags.StringVar(&ask.Trust.Audience, "audience", "", "a value that the claim aud must have (required)")

@@ -13,6 +13,7 @@ type TrialTable struct {
 	Ref     string            // identifies it in messages between gateways
 	Table   *routetable.Table // compiled as the successor of the table in use, so that unchanged rules are the same
 	All     bool              // tenants or access differ, so that any request may get another response
+	Team    string            // if set, only the requests in this team's areas take part
 	Split   trial.Split
 	Key     trial.Key
 	Preview string         // value of PreviewHeader that gets the table at any share

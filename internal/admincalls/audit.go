@@ -31,7 +31,7 @@ type Audit struct {
 func ObjectKinds() []string {
 	return []string{
 		"access", "ban", "certificate", "endpoint", "endpoint-set", "file", "gossip-key", "host", "limit", "listener",
-		"month", "node", "region", "route", "secret", "setting", "tenant", "token", "upstream",
+		"month", "node", "region", "route", "secret", "setting", "team", "tenant", "token", "upstream",
 	}
 }
 

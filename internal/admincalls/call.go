@@ -84,6 +84,12 @@ const (
 	Purge
 	Tenants
 
+	// Team and TeamRead are the roles of all teams. A row may have them only if its handler confines itself to
+	// Caller.Team. No other set includes them.
+	Team
+	TeamRead
+
+	Teams    = Team | TeamRead
 	Readers  = Read | Write | Source
 	AllRoles = Readers | Purge | Tenants
 )
@@ -97,7 +103,10 @@ var rolesByName = map[string]Roles{
 }
 
 // Has reports whether the set has the role with this name.
-func (r Roles) Has(role string) bool { return r&rolesByName[role] != 0 }
+func (r Roles) Has(role string) bool {
+	_, ofTeam := TeamOfRole(role)
+	return r&(rolesByName[role]|ofTeam) != 0
+}
 
 // Handler returns the response to a call, which is sent as JSON. A result that is an http.Handler writes the response
 // itself. An error that is not an *api.Problem becomes the status 500.

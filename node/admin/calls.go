@@ -14,15 +14,15 @@ type request = admincalls.Request
 
 // calls returns the table of admin calls.
 func (s *Server) calls(metrics prometheus.Gatherer) []admincalls.Call {
-	return slices.Concat(
-		s.statusCalls(),
+	return withTeamParam(slices.Concat(
+		s.withTeamsStatus(s.statusCalls()),
 		s.routeCalls(),
 		s.trialCalls(),
 		s.nodeCalls(),
 		s.probeCalls(metrics),
 		s.pageCalls(),
 		s.node.AdminCalls(),
-	)
+	))
 }
 
 // raw returns the handler of a call that writes its own response.

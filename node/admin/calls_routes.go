@@ -17,10 +17,11 @@ func (s *Server) routeCalls() []admincalls.Call {
 	routeName := []admincalls.Param{admincalls.Required("name", "The name of the route.")}
 	return admincalls.Group("Routes", []admincalls.Call{
 		{
-			Pattern: "GET /v1/routes", ID: "getRoutes", Roles: admincalls.Readers,
+			Pattern: "GET /v1/routes", ID: "getRoutes", Roles: admincalls.Readers | admincalls.Teams,
 			Needs: datastate.Incomplete,
 			About: "Get the route table as a route file. The response is JSON, or YAML if you send `Accept: " +
-				"application/yaml`. Only the role `write` sees values that may be secret.",
+				"application/yaml`. Only the role `write` sees values that may be secret, and a team sees those of " +
+				"its own objects.",
 			Params: []admincalls.Param{
 				admincalls.Text("version", "An earlier version, as `VERSION` or `VERSION@NODE`."),
 				admincalls.Boolean("hide_secrets", "Hides the values that may be secret from the role `write` too."),
@@ -47,7 +48,8 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Handle: s.backup,
 		},
 		{
-			Pattern: "POST /v1/routes", ID: "applyRoutes", Roles: admincalls.Write | admincalls.Source,
+			Pattern: "POST /v1/routes", ID: "applyRoutes",
+			Roles: admincalls.Write | admincalls.Source | admincalls.Team,
 			Needs: datastate.Empty,
 			About: "Apply a route file to the whole mesh. The file's objects are created or replaced by name, and " +
 				"other objects stay.",
@@ -55,7 +57,8 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Query:  changeRules,
 			Body:   routetable.Spec{}, Result: api.Applied{}, ETag: true,
 			Statuses: admincalls.Statuses{
-				409: "A node could not serve the change, or a running trial prevents it.",
+				409: "A node could not serve the change, a running trial prevents it, or it declares a team while a " +
+					"member runs 0.10.0.",
 				412: changed,
 				422: invalid,
 				507: admincalls.DiskFull,
@@ -65,7 +68,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/routes/validate", ID: "validateRoutes",
-			Roles: admincalls.Write | admincalls.Source,
+			Roles: admincalls.Readers | admincalls.Teams,
 			Needs: datastate.Any,
 			About: "Validate a route file without applying it.",
 			Body:  routetable.Spec{}, Result: api.Validation{},
@@ -75,7 +78,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/routes/check", ID: "checkRoutes",
-			Roles:  admincalls.Write | admincalls.Source,
+			Roles:  admincalls.Write | admincalls.Source | admincalls.Teams,
 			Needs:  datastate.Empty,
 			About:  "Ask all nodes whether they could serve a route file. Nothing is changed.",
 			Params: changeParams(scopeParams(), []admincalls.Param{ifMatchParam()}),
@@ -85,16 +88,38 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Audit:    admincalls.ChangesNothing(),
 			Handle:   s.checkMesh,
 		},
+		{
+			Pattern: "POST /v1/routes/diff", ID: "diffRoutes", Since: "0.11.0",
+			Roles:  admincalls.Readers | admincalls.Teams,
+			Needs:  datastate.Empty,
+			About:  "Get the changes that applying a route file would make. Nothing is changed.",
+			Params: append(scopeParams(), ifMatchParam()),
+			Query:  admincalls.Strict,
+			Body:   routetable.Spec{}, Result: api.Applied{},
+			Statuses: admincalls.Statuses{412: changed, 422: invalid},
+			Audit:    admincalls.ChangesNothing(),
+			Handle:   s.diff,
+		},
+		{
+			Pattern: "GET /v1/teams", ID: "getTeams", Since: "0.11.0", Roles: admincalls.Readers | admincalls.Teams,
+			Needs: datastate.Incomplete,
+			About: "Get the declarations of the teams as a route file. A team gets only its own. The response is " +
+				"JSON, or YAML if you send `Accept: application/yaml`. Values that may be secret are hidden.",
+			Query:    admincalls.Strict,
+			Result:   routetable.Spec{},
+			Statuses: admincalls.Statuses{404: "The route table does not declare the team."},
+			Handle:   s.declarations,
+		},
 		s.routesWaitCall(),
 		{
-			Pattern: "GET /v1/routes/list", ID: "listRoutes", Roles: admincalls.Readers,
+			Pattern: "GET /v1/routes/list", ID: "listRoutes", Roles: admincalls.Readers | admincalls.Teams,
 			Needs:  datastate.Any,
 			About:  "List the routes with their hosts, conditions and actions.",
 			Result: []api.RouteSummary{},
-			Handle: func(*request) (any, error) { return s.routes.ListRoutes(), nil },
+			Handle: func(r *request) (any, error) { return s.routesOf(r).ListRoutes(), nil },
 		},
 		{
-			Pattern: "POST /v1/routes/delete", ID: "deleteRoute", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/delete", ID: "deleteRoute", Roles: admincalls.Write | admincalls.Team,
 			Needs:  datastate.Incomplete,
 			About:  "Delete one route, and keep all other objects.",
 			Params: changeParams(routeName, writeParams(), trialParams()),
@@ -110,12 +135,12 @@ func (s *Server) routeCalls() []admincalls.Call {
 			Handle: s.deleteRoute,
 		},
 		{
-			Pattern: "GET /v1/routes/history", ID: "listRouteChanges", Roles: admincalls.Readers,
+			Pattern: "GET /v1/routes/history", ID: "listRouteChanges", Roles: admincalls.Readers | admincalls.Teams,
 			Needs: datastate.Incomplete,
-			About: "List the changes of the route table, newest first. The history has the last 50 changes by users " +
-				"and the last 50 changes by controllers.",
+			About: "List the changes of the route table, newest first. The history has the last 50 changes by users, " +
+				"the last 50 by controllers, and the last 10 by each team.",
 			Result: []api.Changeset{},
-			Handle: func(r *request) (any, error) { return s.routes.History(), nil },
+			Handle: func(r *request) (any, error) { return s.routesOf(r).History(), nil },
 		},
 		{
 			Pattern: "POST /v1/routes/rollback", ID: "rollBackRoutes", Roles: admincalls.Write,
@@ -131,7 +156,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 			},
 		},
 		{
-			Pattern: "POST /v1/routes/undo", ID: "undoRouteChange", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/undo", ID: "undoRouteChange", Roles: admincalls.Write | admincalls.Team,
 			Needs:  datastate.Incomplete,
 			About:  "Revert what one version changed, and keep all other edits.",
 			Params: changeParams(versionParams(), writeParams()),
@@ -160,7 +185,7 @@ func (s *Server) routeCalls() []admincalls.Call {
 		{
 			Pattern: "GET /v1/routes/explain",
 			ID:      "explainRoute",
-			Roles:   admincalls.Readers,
+			Roles:   admincalls.Readers | admincalls.Teams,
 			Needs:   datastate.Any,
 			About:   "Find the route that matches a request. With `mesh`, the response has the explanation of every node.",
 			Params: []admincalls.Param{

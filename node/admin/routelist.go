@@ -31,7 +31,7 @@ func (s *Server) deleteRoute(r *request) (any, error) {
 		return s.applyOrTry(r, []byte("{}"), o)
 	})
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusUnprocessableEntity {
-		if missing := missingRoute(s.routes, names[0]); missing != nil {
+		if missing := missingRoute(s.routesOf(r), names[0]); missing != nil {
 			return nil, missing
 		}
 	}
@@ -39,7 +39,7 @@ func (s *Server) deleteRoute(r *request) (any, error) {
 }
 
 // missingRoute returns the error for a route that does not exist, or nil if it exists.
-func missingRoute(routes Routes, name string) error {
+func missingRoute(routes ownRoutes, name string) error {
 	known := map[string]struct{}{}
 	for _, r := range routes.ListRoutes() {
 		known[r.Name] = struct{}{}

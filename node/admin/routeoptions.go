@@ -108,10 +108,13 @@ func versionParams() []admincalls.Param {
 // applyOptions returns the options of a change that has changeParams.
 func applyOptions(r *request) (api.ApplyOptions, error) {
 	q := r.Query
+	caller := callerOptions(r)
 	o := api.ApplyOptions{
 		IfMatch:    r.Header.Get("If-Match"),
-		By:         r.Caller.Name,
-		Restricted: isRestricted(r),
+		By:         caller.By,
+		Team:       caller.Team,
+		Restricted: caller.Restricted,
+		ReadOnly:   caller.ReadOnly,
 		Prune:      q.Bool("prune"),
 		Partial:    q.Bool("partial"),
 		Delete:     strings.Join(q.List("delete"), ","),

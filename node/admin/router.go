@@ -19,12 +19,13 @@ type router struct {
 	audit auditor
 }
 
-func newRouter(calls []admincalls.Call, node Node, log zerolog.Logger) *router {
+func newRouter(calls []admincalls.Call, node Node, isDeclared func(team string) bool, log zerolog.Logger) *router {
 	m := &router{mux: http.NewServeMux(), calls: calls, audit: auditor{log: log}}
 	unknown := admincalls.Call{Pattern: unknownCall, Handle: raw(notFound(m.mux))}
 	m.mux.Handle("/", &callHandler{call: unknown, audit: &m.audit})
 	for _, call := range calls {
-		m.mux.Handle(call.Pattern, &callHandler{call: call, node: node, audit: &m.audit, turns: newTurns()})
+		h := &callHandler{call: call, node: node, isDeclared: isDeclared, audit: &m.audit, turns: newTurns()}
+		m.mux.Handle(call.Pattern, h)
 	}
 	return m
 }
@@ -36,7 +37,7 @@ func (m *router) authorize(who Token, r *http.Request) *api.Problem {
 		call.Roles = m.rolesWithoutCall(r)
 	}
 	// A program that builds its own Tokens can give them any role. An unknown role can read.
-	isOtherReader := !admincalls.AllRoles.Has(who.Role) && call.Roles.Has(RoleRead)
+	isOtherReader := !(admincalls.AllRoles | admincalls.Teams).Has(who.Role) && call.Roles.Has(RoleRead)
 	if call.Roles.Has(who.Role) || isOtherReader {
 		return nil
 	}
@@ -46,6 +47,10 @@ func (m *router) authorize(who Token, r *http.Request) *api.Problem {
 		format = "token %s has the role %s, which may only purge caches"
 	case who.Role == RoleTenants:
 		format = "token %s has the role %s, which may only manage stored tenants"
+	case admincalls.Teams.Has(who.Role) && call.Roles&admincalls.Teams == 0:
+		format = "token %s has the role %s, and teams may not make this call"
+	case admincalls.Teams.Has(who.Role):
+		format = "token %s has the role %s, which only reads"
 	case call.Denial != "":
 		return api.NewProblem(http.StatusForbidden, "%s", call.Denial)
 	}
@@ -84,6 +89,8 @@ type callHandler struct {
 	node  Node // nil for unknownCall
 	audit *auditor
 	turns *turns // used if the call is large
+
+	isDeclared func(team string) bool // nil for unknownCall
 }
 
 // ServeHTTP implements http.Handler.
@@ -143,6 +150,9 @@ func (h *callHandler) admit(asked *request, queryErr error) error {
 		return nil
 	}
 	if err := h.node.AwaitDataState(r.Context(), neededState(h.call, r)); err != nil {
+		return err
+	}
+	if err := h.admitTeam(asked); err != nil {
 		return err
 	}
 	if err := checkContentType(r); err != nil {

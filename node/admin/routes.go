@@ -68,8 +68,25 @@ func (s *Server) validate(r *request) (any, error) {
 		return nil, err
 	}
 	defer done()
-	warnings, err := s.routes.Review(doc, api.ApplyOptions{Restricted: isRestricted(r), Source: r.Source()})
+	o := callerOptions(r)
+	o.Source = r.Source()
+	warnings, err := s.routes.Review(doc, o)
 	return api.Validation{Valid: true, Warnings: warnings}, err
+}
+
+// diff makes a dry run, whatever the query says.
+func (s *Server) diff(r *request) (any, error) {
+	o, err := applyOptions(r)
+	if err != nil {
+		return nil, err
+	}
+	doc, done, err := s.readRouteFile(r)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	o.DryRun = true
+	return s.routes.Apply(r.Context(), doc, o)
 }
 
 // checkMesh asks the nodes about a change. Its query is that of apply.
@@ -194,9 +211,14 @@ func (s *Server) explain(r *request) (any, error) {
 		Model:   r.Query.Text("model"),
 	}
 	if r.Query.Bool("mesh") {
-		return s.routes.ExplainMesh(r.Context(), asked)
+		all, err := s.routes.ExplainMesh(r.Context(), asked)
+		for i, e := range all.Answers {
+			all.Answers[i] = ownExplanation(r, e)
+		}
+		return all, err
 	}
-	return s.routes.Explain(asked)
+	e, err := s.routes.Explain(asked)
+	return ownExplanation(r, e), err
 }
 
 // schema sends the JSON Schema of route files.

@@ -75,8 +75,8 @@ type Routes interface {
 	// Document returns the route table as a route file, YAML or JSON. version is VERSION
 	// or VERSION@NODE; empty is the current table.
 	Document(version string, asJSON bool) (doc []byte, of api.RoutesVersion, err error)
-	// Review checks a route file, YAML or JSON, and returns the warnings. Of the options, only Restricted and
-	// Source count.
+	// Review checks a route file, YAML or JSON, and returns the warnings. Of the options, only Restricted,
+	// ReadOnly, Source and Team count.
 	Review(doc []byte, o api.ApplyOptions) ([]api.Mistake, error)
 	// Apply applies a route file. It ignores Wait and Timeout, which the server handles. With
 	// Strict it returns status 409 if a node could not serve all of it.
@@ -129,8 +129,9 @@ const (
 type Server struct {
 	node       Node
 	routes     Routes
-	liveEvents *broadcaster // for GET /v1/live
-	pageEvents *broadcaster // for the status page
+	teams      func(name string) TeamRoutes // nil until WithTeams
+	liveEvents *broadcaster                 // for GET /v1/live
+	pageEvents *broadcaster                 // for the status page
 	access     access
 	handler    http.Handler
 	router     *router
@@ -151,7 +152,7 @@ func New(node Node, routes Routes, tokens Tokens, open bool, metrics prometheus.
 	s.largeFile = make(chan struct{}, 1)
 	s.access.open = open
 	s.SetTokens(tokens)
-	s.router = newRouter(s.calls(metrics), node, log)
+	s.router = newRouter(s.calls(metrics), node, s.isDeclared, log)
 	s.handler = harden(requireAuth(&s.access, s.router, log, s.router.mux))
 	s.handler = probeWithOptions(nameTokenFile(&s.access.local, s.handler))
 	return s

@@ -12,6 +12,11 @@ import (
 func checkSource(r *request, o *api.ApplyOptions) error {
 	own := r.Source()
 	switch {
+	case o.Team != "" && o.Source != "":
+		return api.NewProblem(
+			http.StatusBadRequest,
+			"?source: a team is no controller. To delete the team's objects that the file leaves out, use ?prune or --prune",
+		)
 	case own != "" && o.Source != own:
 		return api.NewProblem(
 			http.StatusForbidden,

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/files"
 	"github.com/meshgw/meshgw/internal/text/textfile"
 )
@@ -95,8 +96,8 @@ func ParseTokens(path string, data []byte, getenv func(string) string) (Tokens, 
 		switch {
 		case len(f) != 3:
 			errs = append(errs, fmt.Errorf("%s:%d: a line must be NAME ROLE TOKEN", path, n))
-		case !slices.Contains([]string{RoleRead, RoleWrite, RoleSource, RolePurge, RoleTenants}, f[1]):
-			const format = "%s:%d: %s: the role must be read, write, source, purge or tenants"
+		case !(admincalls.AllRoles | admincalls.Teams).Has(f[1]):
+			const format = "%s:%d: %s: the role must be read, write, source, purge, tenants, team:NAME or team-read:NAME"
 			errs = append(errs, fmt.Errorf(format, path, n, f[0]))
 		case isRepeated:
 			errs = append(errs, fmt.Errorf("%s:%d: %s: duplicate name", path, n, f[0]))

@@ -17,7 +17,7 @@ import (
 
 func TestParseTokensReportsEveryMistakeAndNoToken(t *testing.T) {
 	_, err := admin.ParseTokens("t", []byte("a read "+readToken+"\nb\nc owner "+readToken+"\na read "+writeToken+"\n"), os.Getenv)
-	want := "t:2: a line must be NAME ROLE TOKEN\nt:3: c: the role must be read, write, source, purge or tenants\nt:4: a: duplicate name"
+	want := "t:2: a line must be NAME ROLE TOKEN\nt:3: c: the role must be read, write, source, purge, tenants, team:NAME or team-read:NAME\nt:4: a: duplicate name"
 	if err == nil || err.Error() != want {
 		t.Errorf("err = %v\nwant %s", err, want)
 	}

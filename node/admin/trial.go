@@ -39,15 +39,15 @@ func (s *Server) trialCalls() []admincalls.Call {
 	const none = "No trial is running."
 	return admincalls.Group("Canary rollouts", []admincalls.Call{
 		{
-			Pattern: "GET /v1/routes/trial", ID: "listTrials", Roles: admincalls.Readers,
+			Pattern: "GET /v1/routes/trial", ID: "listTrials", Roles: admincalls.Readers | admincalls.Teams,
 			Needs: datastate.Incomplete,
 			About: "Get the running trial and the trials that ended in the last hour. To start a trial, use `POST " +
 				"/v1/routes` with `trial`.",
 			Result: api.Trials{},
-			Handle: func(*request) (any, error) { return s.routes.Trials(), nil },
+			Handle: func(r *request) (any, error) { return s.routesOf(r).Trials(), nil },
 		},
 		{
-			Pattern: "POST /v1/routes/trial/grow", ID: "growTrial", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/trial/grow", ID: "growTrial", Roles: admincalls.Write | admincalls.Team,
 			Needs: datastate.Incomplete,
 			About: "Give the change to more clients. Without a share, the next step begins.",
 			Body:  api.GrowRequest{}, OptionalBody: true, Result: api.Trial{},
@@ -58,29 +58,29 @@ func (s *Server) trialCalls() []admincalls.Call {
 			},
 			Audit: admincalls.NamesAll(trialObjects),
 			Handle: admincalls.WithBody(func(r *request, ask api.GrowRequest) (any, error) {
-				return s.routes.GrowTrial(ask.Share, r.Caller.Name)
+				return s.routesOf(r).GrowTrial(ask.Share, r.Caller.Name)
 			}),
 		},
 		{
-			Pattern: "POST /v1/routes/trial/promote", ID: "promoteTrial", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/trial/promote", ID: "promoteTrial", Roles: admincalls.Write | admincalls.Team,
 			Needs:    datastate.Incomplete,
 			About:    "End the trial and give the change to all clients.",
 			Result:   api.Applied{},
 			Statuses: admincalls.Statuses{404: none},
 			Audit:    admincalls.NamesAll(appliedObjects),
 			Handle: func(r *request) (any, error) {
-				return s.routes.PromoteTrial(r.Caller.Name)
+				return s.routesOf(r).PromoteTrial(r.Caller.Name)
 			},
 		},
 		{
-			Pattern: "POST /v1/routes/trial/stop", ID: "stopTrial", Roles: admincalls.Write,
+			Pattern: "POST /v1/routes/trial/stop", ID: "stopTrial", Roles: admincalls.Write | admincalls.Team,
 			Needs:    datastate.Incomplete,
 			About:    "End the trial and return all clients to the old route table.",
 			Result:   api.Trial{},
 			Statuses: admincalls.Statuses{404: none},
 			Audit:    admincalls.NamesAll(trialObjects),
 			Handle: func(r *request) (any, error) {
-				return s.routes.StopTrial(r.Caller.Name)
+				return s.routesOf(r).StopTrial(r.Caller.Name)
 			},
 		},
 	})

@@ -33,7 +33,7 @@ func TestTheRequestsOfALargeCallRunOneAtATime(t *testing.T) {
 		m := newRouter([]admincalls.Call{
 			{Pattern: "GET /download", Large: true, Handle: func(*request) (any, error) { d.held.Add(1); return d, nil }},
 			{Pattern: "GET /page", Large: true, Handle: admincalls.Show(func() int { return 1 })},
-		}, completeNode{}, zerolog.Nop())
+		}, completeNode{}, nil, zerolog.Nop())
 		get := func(path string) int {
 			w := httptest.NewRecorder()
 			m.mux.ServeHTTP(w, withCaller(httptest.NewRequest(http.MethodGet, path, nil), Token{Role: RoleWrite}))

@@ -29,7 +29,7 @@ func (s *Server) routesWaitCall() admincalls.Call {
 	return admincalls.Call{
 		Pattern: "GET /v1/routes/wait",
 		ID:      "waitForRoutes",
-		Roles:   admincalls.Readers,
+		Roles:   admincalls.Readers | admincalls.Teams,
 		Needs:   datastate.Any,
 		About:   "Wait until nodes serve a version of the route table and have saved it. By default, the call waits for all nodes and Envoys.",
 		Params:  append(admincalls.WaitParams(), version),

@@ -27,18 +27,18 @@ func (d *Drains) calls() []admincalls.Call {
 			Pattern: "GET /v1/endpoints/drains",
 			ID:      "listEndpointDrains",
 			Since:   "0.11.0",
-			Roles:   admincalls.Readers,
+			Roles:   admincalls.Readers | admincalls.Teams,
 			Needs:   datastate.Incomplete,
 			About:   "List the drains of endpoints. A weight of 0 in the route table is not listed.",
 			Query:   admincalls.Strict,
 			Result:  []api.EndpointDrain{},
-			Handle:  func(*admincalls.Request) (any, error) { return d.index.Load().list(), nil },
+			Handle:  d.list,
 		},
 		{
 			Pattern: "POST /v1/endpoints/drain",
 			ID:      "drainEndpoint",
 			Since:   "0.11.0",
-			Roles:   admincalls.Write,
+			Roles:   admincalls.Write | admincalls.Team,
 			Needs:   datastate.Empty,
 			About: "Take an endpoint out of use, until it is undrained or removed from the route table. " +
 				"`GET /v1/endpoints` then tells when it can be stopped." + waits,
@@ -59,7 +59,7 @@ func (d *Drains) calls() []admincalls.Call {
 			Pattern: "POST /v1/endpoints/undrain",
 			ID:      "undrainEndpoint",
 			Since:   "0.11.0",
-			Roles:   admincalls.Write,
+			Roles:   admincalls.Write | admincalls.Team,
 			Needs:   datastate.Incomplete,
 			About: "End all drains of an endpoint, or those that were made for some upstreams. `drains` is empty if " +
 				"there was none. A weight of 0 in the route table stays." + waits,
@@ -94,6 +94,11 @@ func (d *Drains) drain(r *admincalls.Request, ask api.EndpointDrainRequest) (api
 	if err := d.cfg.CheckUpgraded("a drain outside the route table"); err != nil {
 		return result, err
 	}
+	scope, err := teamsDrainScope(r.Caller.Team, ask.EndpointScope, d.cfg.Table())
+	if err != nil {
+		return result, err
+	}
+	ask.EndpointScope = scope
 	isDryRun := r.Query.Bool("dry_run")
 	late, err := d.commit(r, func() (change []byte, err error) {
 		now := d.cfg.Now().UTC()
@@ -112,6 +117,7 @@ func (d *Drains) drain(r *admincalls.Request, ask api.EndpointDrainRequest) (api
 		}
 		return change, nil
 	})
+	result.UsedBy = withoutForeignNames(r, result.UsedBy)
 	if err != nil || isDryRun {
 		return result, err
 	}
@@ -125,9 +131,13 @@ func (d *Drains) undrain(r *admincalls.Request, ask api.EndpointScope) (api.Endp
 	if err := checkScope(ask); err != nil {
 		return result, err
 	}
+	if err := checkOwnUpstreams(r.Caller.Team, ask); err != nil {
+		return result, err
+	}
 	late, err := d.commit(r, func() (change []byte, _ error) {
 		var ended index
-		ended, result = planUndrain(ask, *d.index.Load())
+		current := *d.index.Load()
+		ended, result = planUndrain(teamsUndrainScope(r, ask, current), current)
 		for s := range ended {
 			change = append(change, d.values.PrepareClear(d.cfg.Now(), s.key())...)
 		}

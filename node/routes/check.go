@@ -128,6 +128,7 @@ func readCheck(question []byte) (spec *routetable.Spec, problems []api.Mistake, 
 // lacks returns what the objects need and this node does not have.
 func (r *Routes) lacks(spec *routetable.Spec) (problems []api.Mistake) {
 	spec.Routes = withKnownListeners(spec)
+	r.addDeclarations(spec)
 	table, mistakes := routetable.Compile(spec)
 	for _, m := range mistakes.Errors() {
 		if !m.CrossObject() { // the other object may be in the table already

@@ -55,6 +55,10 @@ func (r *Routes) takenBack(p *replica.PreparedEdit, o api.ApplyOptions, err erro
 		return applied, err
 	}
 	warnings := slices.Concat(p.Warnings(), r.orphanedRoutes(p), r.tenantWarnings(p), r.restartedQuotas(p))
+	if o.Team != "" {
+		warnings = ofChanged(p, warnings)
+	}
+	warnings = append(warnings, lostRequests(p)...)
 	if next := p.Table(); next != nil {
 		warnings = append(warnings, ofChanged(p, r.mesh.MissingSecrets(next))...)
 	}

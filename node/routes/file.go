@@ -132,6 +132,7 @@ func (f *routeFile) apply(read readFiles) error {
 		return err
 	}
 	f.warnExposed(read, file)
+	f.routes.store.AddTeamKeys(file.Spec) // so that the objects compare equal to the stored ones
 
 	change := filesync.Plan(f.record, read.describe(file), table)
 	if err := f.dropOverruled(change); err != nil {

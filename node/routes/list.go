@@ -11,10 +11,16 @@ import (
 )
 
 // ListRoutes implements admin.Routes.
-func (r *Routes) ListRoutes() []api.RouteSummary {
+func (r *Routes) ListRoutes() []api.RouteSummary { return r.listRoutes("") }
+
+// listRoutes lists the routes of a team, or all routes if team is empty.
+func (r *Routes) listRoutes(team string) []api.RouteSummary {
 	all := []api.RouteSummary{}
 	for _, rule := range r.store.Table().CompiledRoutes() {
 		route := rule.Spec
+		if team != "" && route.Team != team {
+			continue
+		}
 		s := api.RouteSummary{
 			Name:       route.Name,
 			Hosts:      append([]string{}, route.Hosts...),
@@ -23,6 +29,7 @@ func (r *Routes) ListRoutes() []api.RouteSummary {
 			Auth:       []string{},
 			Limits:     append([]string{}, route.Limits...),
 			Source:     r.store.ProgramOf(route.ID()),
+			Team:       route.Team,
 			Conditions: []string{},
 		}
 		for i := range route.Match {

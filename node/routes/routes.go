@@ -224,6 +224,9 @@ func (r *Routes) commitEdit(prepare prepareFunc, dryRun bool) (*replica.Prepared
 		if err != nil {
 			return nil, r.withUpgradeAdvice(err)
 		}
+		if err := r.checkNewTeams(p); err != nil {
+			return nil, err
+		}
 		if err := r.checkStoredCopies(p); err != nil {
 			return nil, err
 		}

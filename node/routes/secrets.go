@@ -23,17 +23,18 @@ func (r *Routes) hide(o routetable.Object) { routetable.Hide(o, r.nameOf) }
 
 // reveal restores the hidden values of a route file from the current table. If there are any, it adds
 // the condition to the edit that this table is still the current one. A restricted edit gets no values back:
-// its author could have them quoted in an error, or sent to an upstream of its own.
-func (r *Routes) reveal(file *routefile.File, e *replica.Edit) error {
+// its author could have them quoted in an error, or sent to an upstream of its own. The same goes for a caller who
+// only reads. A team gets back only the values of its own objects.
+func (r *Routes) reveal(file *routefile.File, e *replica.Edit, isReader bool) error {
 	if !file.MayHaveHidden() {
 		return nil
 	}
-	if e.Restricted != nil {
+	if e.Restricted != nil || isReader {
 		return refuseHidden(file)
 	}
 	version, _ := r.store.Newest()
 	read := false
-	unknown := file.Spec.Reveal(func() *routetable.Spec { read = true; return r.store.Spec() }, r.nameOf)
+	unknown := file.Spec.Reveal(func() *routetable.Spec { read = true; return r.specOf(e.Team) }, r.nameOf)
 	if len(unknown) > 0 {
 		return file.Locate(unknown)
 	}

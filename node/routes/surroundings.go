@@ -37,6 +37,8 @@ type Mesh interface {
 
 	// OlderNodes returns the names of the members that run an earlier release.
 	OlderNodes() []string
+	// TeamNameConflict says why the regions or the secrets of the mesh rule out a new team's name, or returns "".
+	TeamNameConflict(name string) string
 
 	// MayApplyFile reports whether this node comes first among the nodes that have a route file to apply.
 	MayApplyFile() bool
@@ -103,6 +105,7 @@ func (unstarted) Synced() bool                                            { retu
 func (unstarted) MemberSynced() <-chan struct{}                           { return nil }
 func (unstarted) IsSetAside(string) bool                                  { return false }
 func (unstarted) OlderNodes() []string                                    { return nil }
+func (unstarted) TeamNameConflict(string) string                          { return "" }
 func (unstarted) MayApplyFile() bool                                      { return false }
 func (unstarted) WatchedFiles() map[string]string                         { return nil }
 func (unstarted) WatchedElsewhere(string) bool                            { return true }

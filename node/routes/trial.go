@@ -78,6 +78,7 @@ type Proposal struct {
 
 	file    map[routetable.ID]bool // the objects that the route file has
 	isWhole bool                   // other objects are deleted
+	team    string                 // the team for which the change is made; empty if none
 	ofKeys  map[routetable.ID]bool // the tenants that are added, removed or moved, or only get other keys
 }
 
@@ -102,10 +103,14 @@ func (p *Proposal) KeyChangesBeside(running []trial.Change) (added []trial.Chang
 	return added
 }
 
-// Covers reports whether the route file says what becomes of all the objects that these changes write.
-func (p *Proposal) Covers(changes []trial.Change) bool {
+// Covers reports whether the route file says what becomes of all the objects that a trial writes. A team's file covers
+// only that team's trials.
+func (p *Proposal) Covers(t *trial.Trial) bool {
 	isOutside := func(c trial.Change) bool { return !p.file[routetable.ID{Kind: c.Kind, Name: c.Name}] }
-	return p.isWhole || !slices.ContainsFunc(changes, isOutside)
+	if p.team != t.Team {
+		return p.team == "" && !slices.ContainsFunc(t.Changes, isOutside)
+	}
+	return p.isWhole || !slices.ContainsFunc(t.Changes, isOutside)
 }
 
 // Propose returns the change that Apply would make, or nil if it is for all clients at once: the table does
@@ -119,7 +124,11 @@ func (r *Routes) Propose(doc []byte, o api.ApplyOptions) (*Proposal, error) {
 		return nil, apiError(err)
 	}
 	proposal := r.propose(p, file, o.Prune)
-	if proposal != nil && o.DeleteRoute != "" {
+	if proposal == nil {
+		return nil, nil
+	}
+	proposal.team = o.Team
+	if o.DeleteRoute != "" {
 		proposal.file[routetable.ID{Kind: routetable.KindRoute, Name: o.DeleteRoute}] = true
 	}
 	return proposal, nil
@@ -171,9 +180,9 @@ func (r *Routes) Candidate(changes []trial.Change) (*routetable.Table, error) {
 	return p.Table(), nil
 }
 
-// ApplyTrial applies the changes of a trial as one edit.
-func (r *Routes) ApplyTrial(changes []trial.Change, author, message string) (api.Applied, error) {
-	edit := replica.Edit{Author: author, Message: message, At: r.cfg.Now()}
+// ApplyTrial applies the changes of a trial as one edit. team is empty unless the trial is a team's.
+func (r *Routes) ApplyTrial(changes []trial.Change, team, author, message string) (api.Applied, error) {
+	edit := replica.Edit{Team: team, Author: author, Message: message, At: r.cfg.Now()}
 	if path, isFile := strings.CutPrefix(author, filesync.AuthorPrefix); isFile {
 		edit.Source = path
 	}

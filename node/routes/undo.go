@@ -25,7 +25,13 @@ func (r *Routes) Undo(_ context.Context, version string, o api.ApplyOptions) (ap
 		return api.Applied{}, err
 	}
 	edit.Message = cmp.Or(edit.Message, "undo of "+version)
-	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) { return r.store.Undo(stamp, edit) }, o.DryRun)
+	p, err := r.commitEdit(func() (*replica.PreparedEdit, error) {
+		p, err := r.store.Undo(stamp, edit)
+		if err == nil && o.Team != "" && !p.NoChange() {
+			err = checkGuards(p) // the guards around a team's routes may have changed since
+		}
+		return p, err
+	}, o.DryRun)
 	if again, ok := errors.AsType[*replica.ChangedAgainError](err); ok {
 		err = changedAgain(again.Objects)
 	}

@@ -23,14 +23,15 @@ type Admin struct {
 func (a Admin) Calls() []admincalls.Call {
 	return admincalls.Group("Endpoint sets and secrets", []admincalls.Call{
 		{
-			Pattern: "GET /v1/secrets", ID: "listSecrets", Roles: admincalls.Readers,
+			Pattern: "GET /v1/secrets", ID: "listSecrets", Roles: admincalls.Readers | admincalls.Teams,
 			Needs:  datastate.Incomplete,
 			About:  "List the secrets. No call returns the content of a secret.",
 			Result: []api.Secret{},
-			Handle: admincalls.Show(a.Secrets.Secrets),
+			Handle: a.list,
 		},
 		{
-			Pattern: "POST /v1/secrets", ID: "putSecret", Roles: admincalls.Write | admincalls.Source,
+			Pattern: "POST /v1/secrets", ID: "putSecret",
+			Roles:  admincalls.Write | admincalls.Source | admincalls.Team,
 			Needs:  datastate.Empty,
 			About:  "Create or replace a secret.",
 			Params: admincalls.WaitParams(),
@@ -45,7 +46,7 @@ func (a Admin) Calls() []admincalls.Call {
 		},
 		{
 			Pattern: "POST /v1/secrets/remove", ID: "removeSecret",
-			Roles:  admincalls.Write | admincalls.Source,
+			Roles:  admincalls.Write | admincalls.Source | admincalls.Team,
 			Needs:  datastate.Incomplete,
 			About:  "Remove a secret from all nodes.",
 			Params: admincalls.WaitParams(),
@@ -72,6 +73,13 @@ func (a Admin) put(r *admincalls.Request, ask api.SecretRequest) (api.Secret, er
 	if err != nil {
 		return api.Secret{}, err
 	}
+	team, err := a.teamOf(r, ask.Name)
+	if err != nil {
+		return api.Secret{}, err
+	}
+	if team != "" {
+		return a.storeForTeam(ask, team)
+	}
 	return a.store(ask, r.Source())
 }
 
@@ -81,6 +89,9 @@ func (a Admin) remove(r *admincalls.Request, ask api.SecretRequest) (api.Secret,
 			http.StatusUnprocessableEntity,
 			"content: to remove a secret, send its name only",
 		)
+	}
+	if err := checkPrefix(r, ask.Name); err != nil {
+		return api.Secret{}, err
 	}
 	if ask.Force {
 		return a.Secrets.ForceRemoveSecret(ask.Name, r.Source())

@@ -11,8 +11,10 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"maps"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/meshgw/meshgw/api"
@@ -30,6 +32,7 @@ type Secrets struct {
 	values    *owned.Map
 	encrypted func() bool // whether gossip is
 	now       func() time.Time
+	teamMu    sync.Mutex // held while a team's secret is written, so that its bounds hold
 	tables    func() []*routetable.Table
 	index     useIndex
 	verdicts  verdicts
@@ -68,8 +71,12 @@ func (s *Secrets) Find(name string) (content []byte, version uint64, ok bool) {
 	return v.Content, version, ok
 }
 
-// Sources returns the programs that own secrets, by name. The result must not be modified.
-func (s *Secrets) Sources() map[string]owned.Source { return s.values.Sources() }
+// Sources returns the programs that own secrets, by name.
+func (s *Secrets) Sources() map[string]owned.Source {
+	all := maps.Clone(s.values.Sources())
+	maps.DeleteFunc(all, func(name string, _ owned.Source) bool { return strings.HasPrefix(name, teamSource) })
+	return all
+}
 
 // The methods below serve the admin calls. Their errors are *api.Problem.
 

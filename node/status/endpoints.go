@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/meshgw/meshgw/api"
@@ -21,7 +22,7 @@ const EndpointService = "endpoint"
 func (rep *Reporter) Calls() []admincalls.Call {
 	return admincalls.Group("Status", []admincalls.Call{
 		{
-			Pattern: "GET /v1/endpoints", ID: "getEndpointUse", Roles: admincalls.Readers,
+			Pattern: "GET /v1/endpoints", ID: "getEndpointUse", Roles: admincalls.Readers | admincalls.Teams,
 			Needs: datastate.Any,
 			About: "Ask every node whether it still uses an endpoint. Use this call to find out whether a drained " +
 				"endpoint can be stopped.",
@@ -37,7 +38,18 @@ func (rep *Reporter) serveEndpointUse(r *admincalls.Request) (any, error) {
 	if url == "" {
 		return nil, api.NewProblem(http.StatusBadRequest, "the endpoint is missing: add ?url=URL")
 	}
+	if r.Caller.Team != "" && !hasEndpoint(rep.Routes.Table(), r.Caller.Team, url) {
+		return nil, api.NewProblem(http.StatusNotFound, "no upstream of team %s has an endpoint %s", r.Caller.Team, url)
+	}
 	return rep.endpointUse(r.Context(), url), nil
+}
+
+// hasEndpoint reports whether one of a team's upstreams lists a URL.
+func hasEndpoint(table *routetable.Table, team, url string) bool {
+	isWanted := func(a routetable.Address) bool { return a.URL == strings.TrimRight(url, "/") }
+	return slices.ContainsFunc(table.CompiledUpstreams(), func(u *routetable.CompiledUpstream) bool {
+		return u.Spec.Team == team && slices.ContainsFunc(u.Endpoints, isWanted)
+	})
 }
 
 // endpointUse returns how each node uses an endpoint.

@@ -33,7 +33,7 @@ func (s *Store) Identify(bearer string) (api.Caller, *api.Problem) {
 		return api.Caller{}, unauthorized("the token has been revoked")
 	case !t.isActive(s.cfg.Now()):
 		return api.Caller{}, unauthorized("the token has expired")
-	case !slices.Contains(tokenRoles, t.Role):
+	case !slices.Contains(tokenRoles, listedAs(t.Role)):
 		return api.Caller{}, unauthorized("the token has a role that this node's release does not know")
 	}
 	return api.Caller{Name: t.Name, Role: t.Role, TokenID: t.id()}, nil

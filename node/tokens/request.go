@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/pemfile"
 	"github.com/meshgw/meshgw/internal/text/values"
 	"github.com/meshgw/meshgw/node/settings"
@@ -25,16 +26,32 @@ import (
 // maxName lets the name of a rule, a subject and an address fit into the 256 bytes that other states have for a caller.
 const maxName = 64
 
+// The roles of all teams, as the lists of roles have them.
+const (
+	anyTeam     = api.RoleTeamPrefix + "NAME"
+	anyTeamRead = api.RoleTeamReadPrefix + "NAME"
+)
+
 var (
 	// tokenRoles are the roles that a stored token can have.
-	tokenRoles = []string{api.RoleRead, api.RoleWrite, api.RoleSource, api.RolePurge, api.RoleTenants}
+	tokenRoles = []string{
+		api.RoleRead, api.RoleWrite, api.RoleSource, api.RolePurge, api.RoleTenants, anyTeam, anyTeamRead,
+	}
 
 	// ruleRoles are the roles that a rule can give. If several rules match, the earliest role counts.
-	ruleRoles = []string{api.RoleWrite, api.RoleRead}
+	ruleRoles = []string{api.RoleWrite, anyTeam, api.RoleRead, anyTeamRead}
 
 	// reservedNames are what the admin port calls the callers without a token.
 	reservedNames = []string{"local", "other-account", "anybody", "probe", "page", "unknown"}
 )
+
+// listedAs returns the entry that the lists of roles have for a role.
+func listedAs(role string) string {
+	if team, _ := admincalls.TeamOfRole(role); team != "" {
+		return strings.TrimSuffix(role, team) + "NAME"
+	}
+	return role
+}
 
 func invalid(field string, err error) *api.Problem {
 	return api.NewProblem(http.StatusUnprocessableEntity, "%s: %v", field, err)
@@ -45,7 +62,7 @@ func newRecord(ask api.AdminTokenRequest, roles []string, by api.Caller, now tim
 	if err := checkName(ask.Name); err != nil {
 		return nil, invalid("name", err)
 	}
-	if !slices.Contains(roles, ask.Role) {
+	if !slices.Contains(roles, listedAs(ask.Role)) {
 		return nil, invalid("role", fmt.Errorf("expected one of %s", strings.Join(roles, ", ")))
 	}
 	expires, err := parseExpiry(ask.Expires, now)

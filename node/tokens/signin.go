@@ -66,10 +66,10 @@ func claimsOf(jwt string) (claims map[string][]string, ok bool) {
 // rulesFor returns the active rules for the issuer that a JWT names, beginning with the strongest role.
 func (s *Store) rulesFor(claims map[string][]string) []token {
 	rules := slices.DeleteFunc(s.activeRules(s.cfg.Now()), func(rule token) bool {
-		return !slices.Contains(claims["iss"], rule.Trust.Issuer) || !slices.Contains(ruleRoles, rule.Role)
+		return !slices.Contains(claims["iss"], rule.Trust.Issuer) || !slices.Contains(ruleRoles, listedAs(rule.Role))
 	})
 	slices.SortStableFunc(rules, func(a, b token) int {
-		return cmp.Compare(slices.Index(ruleRoles, a.Role), slices.Index(ruleRoles, b.Role))
+		return cmp.Compare(slices.Index(ruleRoles, listedAs(a.Role)), slices.Index(ruleRoles, listedAs(b.Role)))
 	})
 	return rules
 }

@@ -1,6 +1,8 @@
 package traffic
 
 import (
+	"slices"
+
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/state/datastate"
@@ -32,7 +34,7 @@ func (r *EndpointReports) Calls() []admincalls.Call {
 func (l RequestLister) Calls() []admincalls.Call {
 	return admincalls.Group("Status", []admincalls.Call{
 		{
-			Pattern: "GET /v1/requests", ID: "listRequests", Roles: admincalls.Readers,
+			Pattern: "GET /v1/requests", ID: "listRequests", Roles: admincalls.Readers | admincalls.Teams,
 			Needs: datastate.Any,
 			About: "List the newest requests that meet all given conditions, as `meshgw requests` does.",
 			Params: []admincalls.Param{
@@ -67,7 +69,7 @@ func (l RequestLister) Calls() []admincalls.Call {
 			Handle: l.serveList,
 		},
 		{
-			Pattern: "GET /v1/requests/{id}", ID: "getRequest", Roles: admincalls.Readers,
+			Pattern: "GET /v1/requests/{id}", ID: "getRequest", Roles: admincalls.Readers | admincalls.Teams,
 			Needs: datastate.Any,
 			About: "Get the records of a recent request.",
 			Params: []admincalls.Param{
@@ -77,7 +79,7 @@ func (l RequestLister) Calls() []admincalls.Call {
 			Result:   api.RequestTrace{},
 			Statuses: admincalls.Statuses{404: "No node that was asked has a record of the request."},
 			Handle: func(r *admincalls.Request) (any, error) {
-				return l.trace(r.Context(), r.PathValue("id"), r.Query.Bool("mesh"))
+				return l.trace(r.Context(), r.PathValue("id"), r.Query.Bool("mesh"), r.Reaches)
 			},
 		},
 	})
@@ -97,6 +99,10 @@ func (l RequestLister) serveList(r *admincalls.Request) (any, error) {
 		SlowerThan: q.Duration("slower_than"),
 		Since:      q.Duration("since"),
 		Limit:      q.Int("limit"),
+		Team:       r.Caller.Team,
 	}
-	return l.List(r.Context(), filter, q.Bool("mesh"))
+	list, err := l.List(r.Context(), filter, q.Bool("mesh"))
+	// A member of an earlier release ignores the team.
+	list.Requests = slices.DeleteFunc(list.Requests, func(l api.ListedRequest) bool { return !r.Reaches(l.Route) })
+	return list, err
 }

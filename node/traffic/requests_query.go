@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"bytes"
 	"cmp"
 	"net/http"
 	"net/netip"
@@ -17,11 +18,12 @@ type requestMatcher struct {
 	network              netip.Prefix // invalid if any client matches
 	minStatus, maxStatus int          // zero if any status matches
 	onlyFailed           bool
+	teamPrefix           []byte
 }
 
 // compile checks a filter. Errors are *api.Problem.
 func compile(f api.RequestFilter) (*requestMatcher, error) {
-	q := &requestMatcher{RequestFilter: f}
+	q := &requestMatcher{RequestFilter: f, teamPrefix: []byte(f.Team + ".")}
 	q.Limit = cmp.Or(f.Limit, api.DefaultListedRequests)
 	switch {
 	case q.Limit < 1 || q.Limit > api.MaxListedRequests:
@@ -74,6 +76,8 @@ func (q *requestMatcher) matches(s *telemetry.Summary) bool {
 	differs := func(wanted string, got []byte) bool { return wanted != "" && wanted != string(got) }
 	switch {
 	case s.Forwarded, s.Took < q.SlowerThan, q.onlyFailed && !s.Failed, q.HasError && len(s.Error) == 0:
+		return false
+	case q.Team != "" && !bytes.HasPrefix(s.Route, q.teamPrefix):
 		return false
 	case q.minStatus > 0 && (s.Status < q.minStatus || s.Status > q.maxStatus):
 		return false

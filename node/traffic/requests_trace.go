@@ -20,8 +20,10 @@ const (
 	maxRecordsPerID = 64 // a client may use one ID again and again
 )
 
-// trace returns the records of a request on this node or on all nodes.
-func (l RequestLister) trace(ctx context.Context, id string, mesh bool) (api.RequestTrace, error) {
+// trace returns the records of a request on this node or on all nodes. shows selects them by their route.
+func (l RequestLister) trace(
+	ctx context.Context, id string, mesh bool, shows func(route string) bool,
+) (api.RequestTrace, error) {
 	trace := api.RequestTrace{RequestID: id, Seen: []api.RequestRecord{}, Unanswered: []api.Unanswered{}}
 	if id == "" || len(id) > maxIDLength {
 		return trace, api.NewProblem(http.StatusBadRequest, "want a request id of 1 to %d characters", maxIDLength)
@@ -35,6 +37,7 @@ func (l RequestLister) trace(ctx context.Context, id string, mesh bool) (api.Req
 	} else {
 		trace.Seen = append(trace.Seen, l.requestSeen(id)...)
 	}
+	trace.Seen = slices.DeleteFunc(trace.Seen, func(r api.RequestRecord) bool { return !shows(r.Route) })
 	if len(trace.Seen) == 0 && len(trace.Unanswered) == 0 {
 		return trace, api.NewProblem(http.StatusNotFound, notFound, id)
 	}

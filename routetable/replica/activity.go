@@ -27,7 +27,7 @@ func (s *state) findPrograms() (all []Source) {
 		}
 	}
 	for _, e := range s.entries {
-		if !isProgram(e.source) {
+		if !isController(e.source) {
 			continue
 		}
 		wrote(e.source, e.writtenAt())
@@ -50,7 +50,7 @@ const fieldWrittenAt = 7
 
 // setWriteTime records in e, which c writes, when the program that owns e last wrote it.
 func (s *state) setWriteTime(e *entry, c *changeset) {
-	if !isProgram(e.source) {
+	if !isController(e.source) {
 		return
 	}
 	at := c.at

@@ -16,6 +16,16 @@ const (
 	maxAuthors      = 1024
 )
 
+// Limits of the teams' history. With the bounds for all teams together, a full table with all its history still fits
+// in one gossip message. At these two bounds, a node may drop a changeset for which a later change makes room again.
+// It then gets that changeset back when it compares its state with a node that has kept it.
+const (
+	maxTeamHistory         = 10
+	maxTeamHistoryBytes    = 128 << 10
+	maxHistoryOfTeams      = 2500
+	maxHistoryBytesOfTeams = 8 << 20
+)
+
 // Limits of the table. After a partition both sides may have reached them, so a merged
 // table may be twice as large. With its history it still fits in one gossip message, in
 // which a new node gets it.
@@ -55,17 +65,17 @@ func (s *state) maybeTrimmed(version uint64) bool {
 	return true
 }
 
-// addToHistory adds a changeset to the history, unless it is too old. It reports whether the
+// addToHistory adds changesets to the history, unless they are too old. It reports whether the
 // history changed.
-func (s *state) addToHistory(c *changeset) bool {
-	i, found := slices.BinarySearchFunc(s.history, c, (*changeset).compare)
-	if found {
-		return false
+func (s *state) addToHistory(all ...*changeset) bool {
+	before := slices.Clone(s.history)
+	for _, c := range all {
+		if i, found := slices.BinarySearchFunc(s.history, c, (*changeset).compare); !found {
+			s.history = slices.Insert(s.history, i, c)
+		}
 	}
-	before := len(s.history)
-	s.history = slices.Insert(s.history, i, c)
 	s.trimHistory()
-	return len(s.history) != before || slices.Contains(s.history, c)
+	return !slices.Equal(s.history, before)
 }
 
 // trim drops the oldest tombstones and the oldest entries of the version vector.

@@ -51,6 +51,7 @@ type Change struct {
 type Revision struct {
 	Stamp    crdt.Stamp
 	Author   string
+	Team     string // the team for which the author acted; empty if none
 	Message  string
 	At       time.Time // by the clock of the author's node
 	Rollback string    // the version that was restored; empty if this is no rollback
@@ -60,9 +61,11 @@ type Revision struct {
 func (c *changeset) revision() Revision { return c.revisionWith((*write).change) }
 
 func (c *changeset) revisionWith(describe func(*write) Change) Revision {
+	team, author := splitAuthor(c.author)
 	r := Revision{
 		Stamp:    c.stamp,
-		Author:   c.author,
+		Author:   author,
+		Team:     team,
 		Message:  c.message,
 		At:       c.at,
 		Rollback: c.rollback,

@@ -84,12 +84,14 @@ func (s *state) findConflicts() []Conflict {
 // isSequential reports whether each author had seen all earlier changesets, so that there can
 // be no conflict.
 func (s *state) isSequential() bool {
-	for i, c := range s.history {
-		for _, before := range s.history[:i] {
-			if c.dependsOn[before.stamp.Node] < before.stamp.Version {
+	earlier := map[string]uint64{} // the newest changeset of each node so far
+	for _, c := range s.history {
+		for node, version := range earlier {
+			if c.dependsOn[node] < version {
 				return false
 			}
 		}
+		earlier[c.stamp.Node] = c.stamp.Version
 	}
 	return true
 }

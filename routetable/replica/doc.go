@@ -11,6 +11,7 @@
 //   - exchange.go exchanges changes with other replicas, in the format that wire*.go defines.
 //   - state.go holds the merge rules, and bounds.go the size limits.
 //   - history.go, past.go, conflict.go and provenance.go answer queries about the history.
+//   - program.go and team.go say which objects controllers and teams own.
 //   - takeback.go implements rollback and undo.
 //
 // The package is pure. Package gossip sends its messages, and package node writes its snapshots to

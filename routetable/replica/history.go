@@ -63,6 +63,11 @@ func (s *Store) SpecAt(version crdt.Stamp) (*routetable.Spec, error) {
 	if err != nil {
 		return nil, err
 	}
+	return specOf(content), nil
+}
+
+// specOf parses objects, and sorts them by name.
+func specOf(content map[routetable.ID][]byte) *routetable.Spec {
 	spec := new(routetable.Spec)
 	var objects objectReader
 	for _, k := range slices.SortedFunc(maps.Keys(content), routetable.ID.Compare) {
@@ -70,15 +75,22 @@ func (s *Store) SpecAt(version crdt.Stamp) (*routetable.Spec, error) {
 			spec.Add(o)
 		}
 	}
-	return spec, nil
+	return spec
 }
 
 // contentAt returns the data of all objects at a version. The zero stamp is the current
 // version.
 func (s *state) contentAt(version crdt.Stamp) (map[routetable.ID][]byte, error) {
+	return s.selectedContentAt(version, func(routetable.ID) bool { return true })
+}
+
+// selectedContentAt is like contentAt, but returns only some objects, and needs only their history.
+func (s *state) selectedContentAt(
+	version crdt.Stamp, selects func(routetable.ID) bool,
+) (map[routetable.ID][]byte, error) {
 	content := map[routetable.ID][]byte{}
 	for _, e := range s.entries {
-		if !e.deleted() {
+		if !e.deleted() && selects(e.ID) {
 			content[e.ID] = e.data
 		}
 	}
@@ -90,13 +102,13 @@ func (s *state) contentAt(version crdt.Stamp) (map[routetable.ID][]byte, error) 
 		return nil, err
 	}
 	then := s.pastAt(c)
-	if len(then.unknown) > 0 || then.mayLackDeleted {
+	if slices.ContainsFunc(then.unknown, func(e *entry) bool { return selects(e.ID) }) || then.mayLackDeleted {
 		return nil, tooOld(c)
 	}
 	for id, old := range then.changed {
 		if old.data == nil {
 			delete(content, id)
-		} else {
+		} else if selects(id) {
 			content[id] = old.data
 		}
 	}

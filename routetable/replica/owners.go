@@ -29,7 +29,7 @@ func (s *Store) SpecWithOwners() *routetable.Spec {
 // GivesToPrograms reports whether p gives a program an object that the program did not own.
 func (p *PreparedEdit) GivesToPrograms() bool {
 	return p.changeset != nil && slices.ContainsFunc(p.changeset.writes, func(w write) bool {
-		return isProgram(w.source) && w.source != p.base.sourceOf(w.ID)
+		return isController(w.source) && w.source != p.base.sourceOf(w.ID)
 	})
 }
 

@@ -30,8 +30,9 @@ func (s *state) checkConditions(e Edit) error {
 // objects that e does not change: a merge can cause these.
 func (s *state) check(e Edit, named namedObjects) (warnings routetable.Problems, err error) {
 	merged := e.Spec.Objects()
+	isAffected := s.affectedBy(e.Team)
 	for _, entry := range s.entries {
-		isUsable := entry.fault == "" && !entry.deleted()
+		isUsable := entry.fault == "" && !entry.deleted() && isAffected(entry)
 		if isUsable && !named.written[entry.ID] && !named.deletes(e, entry) {
 			merged.Add(entry.object)
 		}
@@ -41,19 +42,27 @@ func (s *state) check(e Edit, named namedObjects) (warnings routetable.Problems,
 	}
 	var errs routetable.Problems
 	var before map[string]bool
+	isExcused := s.excusedBy(e, named)
 	for _, p := range routetable.ValidatePart(e.Spec, merged) { // all other objects were validated before
 		isWritten := p.Object == "" || named.written[routetable.ParseID(p.Object)]
 		if !isWritten {
 			p.Path = "" // the index is not one in the user's file
-			if before == nil {
-				before = s.existingErrors()
-			}
 		}
 		switch {
 		case p.Severity == routetable.Warning:
 			warnings = append(warnings, p)
-		case isWritten || !before[p.Object+p.Message]:
+		case p.CrossObject() && isExcused(routetable.ParseID(p.Object)):
+		case isWritten:
 			errs = append(errs, p)
+		default:
+			if before == nil {
+				before = s.existingErrors()
+			}
+			// The message may suggest a name that this edit adds, so any earlier error of another owner's object counts.
+			isOfOthers := teamOfSource(s.sourceOf(routetable.ParseID(p.Object))) != e.Team
+			if !before[p.Object+p.Message] && (!isOfOthers || !before[p.Object]) {
+				errs = append(errs, p)
+			}
 		}
 	}
 	return warnings, errs.Err()
@@ -75,11 +84,13 @@ func addMissingTenants(all *routetable.Objects) {
 	}
 }
 
-// existingErrors returns the errors between objects that exist already.
+// existingErrors returns the errors between objects that exist already. The set has each object with an error, both
+// alone and followed by the message.
 func (s *state) existingErrors() map[string]bool {
 	set := map[string]bool{}
 	for _, p := range routetable.ValidateCrossObject(s.servable()) {
 		set[p.Object+p.Message] = true
+		set[p.Object] = set[p.Object] || p.Severity == routetable.Error
 	}
 	return set
 }
@@ -134,7 +145,7 @@ func (s *state) writes(e Edit, named namedObjects) ([]write, error) {
 		if len(data) > maxObject {
 			return nil, tooLarge(e.Spec, id, len(data))
 		}
-		writes = s.appendWrite(writes, id, data, s.ownerAfter(e, id))
+		writes = s.appendWrite(writes, id, data, s.ownerAfter(e, o))
 	}
 	for _, old := range s.entries {
 		if named.deletes(e, old) {
@@ -163,17 +174,24 @@ func (n namedObjects) deletes(e Edit, old *entry) bool {
 	}
 	// Prune does not delete objects that this version cannot parse: the user could not have
 	// put them into the file.
-	isPruned := e.Prune && old.object != nil && !isProgram(old.source)
+	isPruned := e.Prune && old.object != nil && isPrunedBy(e.Team, old.source)
 	isDroppedBySource := e.Source != "" && !e.Part && old.source == e.Source
 	return isPruned || isDroppedBySource || n.deleted[old.ID]
 }
 
 // ownerAfter returns the source of an object after e has written it.
-func (s *state) ownerAfter(e Edit, id routetable.ID) string {
+func (s *state) ownerAfter(e Edit, o routetable.Object) string {
+	if team := routetable.TeamOf(o); team != "" {
+		return teamPrefix + team
+	}
+	id := o.ID()
 	if owner, isGiven := e.owners[id]; isGiven {
 		return owner
 	}
 	now := s.sourceOf(id)
+	if teamOfSource(now) != "" {
+		return e.Source // the object no longer has the key team
+	}
 	if isProgram(now) {
 		return now // otherwise the program could never write its object again
 	}

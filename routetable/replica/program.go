@@ -18,9 +18,21 @@ const programPrefix = "program:" // files have paths, which do not begin so
 // SourceOfProgram returns the Edit.Source of a program.
 func SourceOfProgram(name string) string { return programPrefix + name }
 
-// ProgramOf returns the name of the program that a source stands for; false if it is a file.
-func ProgramOf(source string) (name string, ok bool) { return strings.CutPrefix(source, programPrefix) }
+// ProgramOf returns the name of the program that a source stands for; false if it is a file or a team.
+func ProgramOf(source string) (name string, ok bool) {
+	if teamOfSource(source) != "" {
+		return "", false
+	}
+	return strings.CutPrefix(source, programPrefix)
+}
 
+// isController reports whether a source is a program, but no team.
+func isController(source string) bool {
+	_, ok := ProgramOf(source)
+	return ok
+}
+
+// isProgram reports whether a source is a controller or a team.
 func isProgram(source string) bool { return strings.HasPrefix(source, programPrefix) }
 
 // ProgramOf returns the name of the program that owns an object, or "" if no program does.
@@ -36,6 +48,9 @@ func (s *state) programOf(id routetable.ID) string {
 
 // checkOwners returns an error if a program would write or delete objects of others.
 func (s *state) checkOwners(e Edit) error {
+	if e.Team != "" {
+		return s.checkTeamsEdit(e)
+	}
 	if !isProgram(e.Source) {
 		if e.Restricted != nil {
 			return errors.New("a restricted edit must name its program")
@@ -58,6 +73,16 @@ func (s *state) checkOwners(e Edit) error {
 			errs = append(errs, routetable.Problem{
 				Object:  id.String(),
 				Message: "a controller can't write settings of the whole table, such as " + id.Name,
+			})
+		case id.Kind == routetable.KindTeam && e.Restricted != nil:
+			errs = append(errs, routetable.Problem{
+				Object:  id.String(),
+				Message: "declaring a team needs a token with the role write",
+			})
+		case routetable.TeamOf(o) != "":
+			errs = append(errs, routetable.Problem{
+				Object:  id.String(),
+				Message: fmt.Sprintf("%s %s would belong to team %s: use another name", id.Kind, id.Name, routetable.TeamOf(o)),
 			})
 		case old == nil || old.deleted() || old.source == e.Source:
 		case old.source == "" && e.Restricted == nil:
@@ -115,7 +140,7 @@ func (s *state) checkDeletions(e Edit) (errs routetable.Problems) {
 func (s *state) takenNames(writes []write) (warnings routetable.Problems) {
 	for _, w := range writes {
 		old := s.entries.get(w.ID)
-		wasDeletedByProgram := old != nil && old.deleted() && isProgram(old.source)
+		wasDeletedByProgram := old != nil && old.deleted() && isController(old.source)
 		if !wasDeletedByProgram || isProgram(w.source) {
 			continue
 		}
@@ -139,6 +164,9 @@ func ownerName(source string) string {
 	if name, ok := ProgramOf(source); ok {
 		return "the controller " + name
 	}
+	if team := teamOfSource(source); team != "" {
+		return "team " + team
+	}
 	if source != "" {
 		return "the route file " + source
 	}
@@ -148,31 +176,45 @@ func ownerName(source string) string {
 // isByProgram reports whether a program has made the changeset.
 func (c *changeset) isByProgram() bool { return isProgram(c.author) }
 
-// trimHistory drops the oldest changesets beyond the limits, which hold for people and for programs apart.
+// trimHistory drops the oldest changesets beyond the limits, which hold separately for people, for controllers and for
+// each team.
 func (s *state) trimHistory() {
-	var people, programs historyLimit
+	people := historyLimit{changes: maxHistory, bytes: maxHistoryBytes}
+	programs := people
+	allTeams := historyLimit{changes: maxHistoryOfTeams, bytes: maxHistoryBytesOfTeams}
+	teams := map[string]*historyLimit{}
 	for i, c := range slices.Backward(s.history) {
-		limit := &people
-		if c.isByProgram() {
-			limit = &programs
+		var isKept bool
+		switch team := c.team(); {
+		case team != "":
+			if teams[team] == nil {
+				teams[team] = &historyLimit{changes: maxTeamHistory, bytes: maxTeamHistoryBytes}
+			}
+			isKept = teams[team].admit(len(c.raw)) && allTeams.admit(len(c.raw))
+		case c.isByProgram():
+			isKept = programs.admit(len(c.raw))
+		default:
+			isKept = people.admit(len(c.raw))
 		}
-		if !limit.admit(len(c.raw)) {
+		if !isKept {
 			s.history[i] = nil
 		}
 	}
 	s.history = slices.DeleteFunc(s.history, func(c *changeset) bool { return c == nil })
 }
 
-// historyLimit counts the newest changesets, up to maxHistory and maxHistoryBytes.
+// historyLimit counts the newest changesets, up to a number and a size. It always admits the first one.
 type historyLimit struct {
+	changes, bytes int // the bounds
+
 	kept, size int
 	full       bool
 }
 
 func (l *historyLimit) admit(size int) bool {
 	l.size += size
-	isTooLarge := l.size > maxHistoryBytes && l.kept > 0
-	l.full = l.full || l.kept == maxHistory || isTooLarge
+	isTooLarge := l.size > l.bytes && l.kept > 0
+	l.full = l.full || l.kept == l.changes || isTooLarge
 	if !l.full {
 		l.kept++
 	}

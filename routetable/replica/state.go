@@ -89,8 +89,8 @@ func (s *state) join(o *state, whole bool) (changed bool, dropped []*entry) {
 	}
 	for _, c := range o.history {
 		changed = s.raise(c.floor) || changed
-		changed = s.addToHistory(c) || changed
 	}
+	changed = s.addToHistory(o.history...) || changed
 	s.trim()
 	return changed, dropped
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // Rollback prepares an edit that restores the content of an earlier version as a new version. It leaves tenants
-// and the objects of programs as they are. A version without a node is resolved as in Show. If the history no longer
+// and the objects of programs and teams as they are. A version without a node is resolved as in Show. If the history no longer
 // has the changes that are to be reverted, the error wraps ErrTooOld.
 func (s *Store) Rollback(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 	if err := by.checkNotes(); err != nil {
@@ -34,6 +34,9 @@ func (s *Store) Rollback(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 	kept := KeptTenants{Version: target.stamp}
 	for _, id := range slices.SortedFunc(maps.Keys(then.changed), routetable.ID.Compare) {
 		old := then.changed[id]
+		if teamOfSource(st.sourceOf(id)) != "" || hasTeamKey(id.Kind, old.data) {
+			continue
+		}
 		if isProgram(old.source) {
 			old.data = nil // people had no object of this name
 		}
@@ -128,12 +131,15 @@ func (e *ChangedAgainError) Error() string {
 
 // Undo prepares an edit that reverts the changes of one version and keeps all other edits. A deleted object of a
 // program is restored as that program's object, and an adopted object loses its owner again. The edit is validated as in
-// Prepare. Of by, only the author, the message, the time and the conditions are used. Tenants stay as they are.
+// Prepare. Of by, only the team, the author, the message, the time and the conditions are used. Tenants stay as they are.
 func (s *Store) Undo(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 	st := s.currentState()
 	c, err := st.resolve(version)
 	if err != nil {
 		return nil, err
+	}
+	if by.Team != "" && c.team() != by.Team {
+		return nil, ErrOfOthers
 	}
 	kept := st.keptByUndo(c)
 	others := slices.DeleteFunc(slices.Clone(c.writes), func(w write) bool { return w.Kind == routetable.KindTenant })
@@ -144,6 +150,7 @@ func (s *Store) Undo(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 		Spec:      new(routetable.Spec),
 		Part:      true,
 		owners:    map[routetable.ID]string{},
+		Team:      by.Team,
 		Author:    by.Author,
 		Message:   by.Message,
 		At:        by.At,
@@ -171,7 +178,7 @@ func (s *state) addReverts(e *Edit, writes []write) error {
 		now := s.dataOf(w.ID)
 		isAdoption := !w.deleted() &&
 			bytes.Equal(w.before, w.data) &&
-			isProgram(w.source) &&
+			isController(w.source) &&
 			s.sourceOf(w.ID) == w.source
 		switch {
 		case bytes.Equal(now, w.before) && !isAdoption: // reverted already
@@ -185,7 +192,7 @@ func (s *state) addReverts(e *Edit, writes []write) error {
 				return fmt.Errorf("restore %s %s: not supported by this version: %w", w.Kind, w.Name, err)
 			}
 			e.Spec.Add(object)
-			if w.deleted() && isProgram(w.source) {
+			if w.deleted() && isController(w.source) {
 				e.owners[w.ID] = w.source
 			} else if isAdoption {
 				e.owners[w.ID] = ""

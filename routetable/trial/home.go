@@ -63,6 +63,9 @@ func (h *Home) Decide(now time.Time, mayGrow bool) Decision {
 		}
 		return Decision{End: h.takeBack(now, worse, reasons[worse])}
 	}
+	if h.isOverdue(now) {
+		return Decision{End: h.NewEnd(now, Stopped, fmt.Sprintf("a team's trial may last up to %s", h.trial.Limit))}
+	}
 	if h.trial.StepFor == 0 || !mayGrow {
 		return Decision{}
 	}
@@ -96,6 +99,16 @@ const (
 	// leastRequests is the least number of requests in a step, for both tables together. See Judge.CanTell.
 	leastRequests = 25
 )
+
+// isOverdue reports whether the trial has outlasted its limit. Each step begins a moment late, so steps that just fit
+// into the limit get some more time.
+func (h *Home) isOverdue(now time.Time) bool {
+	allowed := h.trial.Limit
+	if h.trial.StepFor > 0 {
+		allowed += time.Minute
+	}
+	return h.trial.Limit > 0 && h.Since(now) >= allowed
+}
 
 // isIdle reports whether a usual trial cannot be decided, because hardly anybody uses the changed routes.
 func (h *Home) isIdle(now time.Time) bool {

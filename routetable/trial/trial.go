@@ -23,6 +23,11 @@ type Trial struct {
 	Changes []Change `json:"changes"`
 	Base    uint64   `json:"base"` // version of the table that the changes were made for
 
+	// Team is the team for which the trial began. Only the requests in its areas take part.
+	Team string `json:"team,omitempty"`
+	// Limit is the time after which the trial is stopped. Zero means no limit.
+	Limit time.Duration `json:"limit,omitempty"`
+
 	Author  string    `json:"author,omitempty"`
 	Message string    `json:"message,omitempty"`
 	At      time.Time `json:"at"` // by the clock of its node; for display only
@@ -96,7 +101,7 @@ func (t *Trial) Check() error {
 	case t.Number == 0 || t.Node == "" || len(t.Node) > maxText:
 		return errors.New("the id is malformed")
 	case strings.Trim(t.Seed, "0123456789abcdef") != "" || len(t.Seed) < minSeed,
-		max(len(t.Seed), len(t.Author), len(t.Message)) > maxText:
+		max(len(t.Seed), len(t.Author), len(t.Message), len(t.Team)) > maxText:
 		return errors.New("a text is too short or too long")
 	case len(t.Changes) == 0:
 		return errors.New("it changes nothing")

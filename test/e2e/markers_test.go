@@ -33,6 +33,9 @@ var (
 // forSources matches the paths at which the role source may make changes.
 var forSources = regexp.MustCompile(`^/v1/(routes(/check|/validate)?|(secrets|endpoint-sets)(/remove)?|endpoint-sets/renew)$`)
 
+// forReaders matches the paths at which the role read may post. meshgw-xds reports with that role.
+var forReaders = regexp.MustCompile(`^/v1/(envoys/report|routes/(validate|diff))$`)
+
 // markedRoutes takes the address of a service that fails, so that errors are reported too.
 const markedRoutes = `
 upstreams:
@@ -118,6 +121,7 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"GET /v1/routes/backup":  plain,
 		"GET /v1/routes/schema":  plain,
 		"GET /v1/routes/list":    plain,
+		"GET /v1/teams":          plain,
 		"GET /v1/certificates":   plain,
 		"GET /v1/openapi.json":   plain,
 		"GET /v1/routes/history": plain,
@@ -134,6 +138,7 @@ func adminCalls(hidden, tokensFile string) map[string][]adminCall {
 		"POST /v1/routes":          append(withFiles("?source=prog&dry_run=1", "?dry_run=1&prune=1"), adminCall{"?source=prog", files[0]}),
 		"POST /v1/routes/check":    withFiles("?source=prog"),
 		"POST /v1/routes/validate": withFiles(""),
+		"POST /v1/routes/diff":     withFiles("?source=prog"),
 		"POST /v1/routes/delete":   {{target: "?name=api&dry_run=1"}, {target: "?name=guarded&dry_run=1&source=prog"}},
 		"POST /v1/routes/rollback": {{target: "?version=1&dry_run=1"}, {target: "?version=1&dry_run=1&source=prog"}},
 		"POST /v1/routes/undo":     {{target: "?version=3&dry_run=1"}, {target: "?version=3&dry_run=1&source=prog"}},
@@ -361,7 +366,7 @@ func TestNoRoleSeesASecretThatItMayNotRead(t *testing.T) {
 					call.target = path + call.target
 				}
 				status, text := a.callAs(role, strings.Replace(method, "/", "GET", 1), call.target, call.body)
-				isChange := method == http.MethodPost && path != "/v1/envoys/report" // meshgw-xds reports with the role read
+				isChange := method == http.MethodPost && !forReaders.MatchString(path)
 				if isChange && (role == "read" || (role == "source" && !forSources.MatchString(path))) && status != http.StatusForbidden {
 					t.Errorf("POST %s as %s: got %d, want 403", call.target, role, status)
 				}

@@ -38,6 +38,10 @@ func (m *Matcher) chooseForTrial(x *exchange.Exchange) {
 		Path:     x.Path,
 		Fields:   &x.Scratch.View,
 	}
+	// A team's change can make other routes compile again, but must not affect their requests.
+	if t.Team != "" && p.Compiled.TeamAt(&x.Scratch.Match) != t.Team {
+		return
+	}
 	bucket := t.Split.Bucket(m.trialKey(x, p))
 	previewed := isPreview(t, x)
 	if bucket < 0 && !previewed {

@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "rewrite the description")
 
 const introduction = "The HTTP API on the admin port of every meshgw node. A change to the routes at any node reaches the whole mesh.\n\n" +
 	"A node without admin tokens accepts requests from its own machine without credentials. Otherwise, send a bearer token or a client certificate. " +
-	"GET needs the role `read`, and POST needs the role `write`. The role `source` can also change the routes, endpoint sets and secrets that it owns. The role `purge` can only purge caches, and the role `tenants` can only manage stored tenants.\n\n" +
+	"GET needs the role `read`, and POST needs the role `write`. The role `source` can also change the routes, endpoint sets and secrets that it owns. The role `purge` can only purge caches, and the role `tenants` can only manage stored tenants. The role `read` can also validate a route file and get its diff. The roles `team:NAME` and `team-read:NAME` can make only the calls that have the parameter `team`.\n\n" +
 	"Later releases may add fields and calls, so ignore the fields that you do not know."
 
 func parameters(c *call) (all []any) {

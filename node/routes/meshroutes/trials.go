@@ -44,6 +44,12 @@ func (m Routes) BeginTrial(ctx context.Context, doc []byte, o api.ApplyOptions) 
 }
 
 func (m Routes) begin(ctx context.Context, doc []byte, o api.ApplyOptions, plan trials.Plan) (api.Applied, error) {
+	if o.Team != "" {
+		var err error
+		if plan, err = plan.ForTeam(o.Team, m.Table().Trial()); err != nil {
+			return api.Applied{}, err
+		}
+	}
 	changes, applied, err := m.TrialChanges(doc, o)
 	applied.DryRun = o.DryRun
 	if err != nil || o.DryRun || len(changes) == 0 {
@@ -75,13 +81,13 @@ func (m Routes) begin(ctx context.Context, doc []byte, o api.ApplyOptions, plan 
 func (m Routes) Trials() api.Trials { return m.trials.Show() }
 
 // GrowTrial raises the share of the clients; "" = to the next step.
-func (m Routes) GrowTrial(share, by string) (api.Trial, error) { return m.trials.Grow(share, by) }
+func (m Routes) GrowTrial(share, by string) (api.Trial, error) { return m.trials.Grow(share, "", by) }
 
 // PromoteTrial applies the change on trial for all clients.
-func (m Routes) PromoteTrial(by string) (api.Applied, error) { return m.trials.Promote(by) }
+func (m Routes) PromoteTrial(by string) (api.Applied, error) { return m.trials.Promote("", by) }
 
 // StopTrial ends the trial.
-func (m Routes) StopTrial(by string) (api.Trial, error) { return m.trials.Stop("by " + by) }
+func (m Routes) StopTrial(by string) (api.Trial, error) { return m.trials.Stop("", "by "+by) }
 
 // Rollback restores the content of an older version. It ends a running trial first: its change was
 // made for the table that is replaced.
@@ -108,8 +114,8 @@ func (m Routes) takeBack(
 		return applied, err
 	}
 	running, _ := m.trials.Find("")
-	if running != nil && !o.DryRun {
-		if _, err := m.trials.Stop("by " + what + version); err != nil {
+	if running != nil && !o.DryRun && (o.Team == "" || o.Team == running.Team) {
+		if _, err := m.trials.Stop(o.Team, "by "+what+version); err != nil {
 			return api.Applied{}, err
 		}
 	}

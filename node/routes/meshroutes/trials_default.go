@@ -10,7 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/node/routes"
-
+	"github.com/meshgw/meshgw/node/routes/trials"
 	"github.com/meshgw/meshgw/routetable"
 	"github.com/meshgw/meshgw/routetable/trial"
 )
@@ -41,8 +41,8 @@ func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.
 		}
 		return applied, err
 	}
-	isSame := running != nil && running.Content == trial.HashChanges(proposal.Changes)
-	replaces := running != nil && !isSame && proposal.Covers(running.Changes)
+	isSame := running != nil && running.Content == trial.HashChanges(proposal.Changes) && running.Team == o.Team
+	replaces := running != nil && !isSame && proposal.Covers(running.Trial)
 	switch {
 	case isImmediate:
 		applied, err := m.applyForAll(ctx, doc, o)
@@ -57,11 +57,9 @@ func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.
 		applied.Trial = new(m.trials.ShowTrial(running))
 		return applied, err
 	case running != nil && !replaces:
-		return api.Applied{}, api.NewProblem(
-			http.StatusConflict,
-			"nothing was changed: trial %s of other objects is running. Wait for its end, end it with `meshgw routes trial promote` or `stop`, or add --now to apply this change for all clients at once",
-			running.ID(),
-		)
+		const advice = " of other objects is running. Wait for its end, end it with `meshgw routes trial promote` or " +
+			"`stop`, or add --now to apply this change for all clients at once"
+		return api.Applied{}, trials.Occupied(running, o.Team, "trial "+running.ID()+advice)
 	}
 	plan := m.trials.UsualPlan(proposal.Trial)
 	if replaces {
@@ -75,7 +73,7 @@ func (m Routes) Apply(ctx context.Context, doc []byte, o api.ApplyOptions) (api.
 func (m Routes) applyForAll(ctx context.Context, doc []byte, o api.ApplyOptions) (api.Applied, error) {
 	applied, err := m.checkedRoutes.Apply(ctx, doc, o)
 	running, _ := m.trials.Find("")
-	if err != nil || o.DryRun || running == nil {
+	if err != nil || o.DryRun || running == nil || o.Team != "" {
 		return applied, err
 	}
 	tenants, err := m.KeysOnlyOnTrial(running.Changes, doc, o.Prune)
@@ -119,7 +117,7 @@ func (m Routes) applyBeside(
 	if err != nil {
 		return api.Applied{}, err
 	}
-	applied, err := m.ApplyTrial(changes, o.By, o.Message)
+	applied, err := m.ApplyTrial(changes, o.Team, o.By, o.Message)
 	if err != nil {
 		return api.Applied{}, err
 	}
@@ -136,7 +134,7 @@ func (m Routes) endReplaced(applied *api.Applied, running *trial.Known, by, why 
 	if now, _ := m.trials.Find(""); now == nil || now.Ref() != running.Ref() {
 		return nil // the change itself has ended it
 	}
-	if _, err := m.trials.Stop("by a change of " + by + " for all clients"); err != nil {
+	if _, err := m.trials.Stop(running.Team, "by a change of "+by+" for all clients"); err != nil {
 		return err
 	}
 	detail := fmt.Sprintf("trial %s was stopped, because %s", running.ID(), why)
@@ -152,7 +150,7 @@ func (m Routes) Try(p *routes.Proposal, question []byte, author string) error {
 	case running != nil && running.Content == trial.HashChanges(p.Changes):
 		m.trials.Adopt(running)
 		return routes.ErrOnTrial
-	case running != nil && !p.Covers(running.Changes) && !m.trials.IsOfFile(running, author):
+	case running != nil && !p.Covers(running.Trial) && !m.trials.IsOfFile(running, author):
 		return routes.PendingErrorf(api.PendingOnTrial, "the change waits for the end of trial %s", running.ID())
 	case running == nil && wasTakenBack:
 		return routes.PendingErrorf(
@@ -175,7 +173,7 @@ func (m Routes) Try(p *routes.Proposal, question []byte, author string) error {
 	plan := m.trials.UsualPlan(p.Trial)
 	if running != nil {
 		if changes := m.keyChangesBeside(p, running); changes != nil {
-			_, err := m.ApplyTrial(changes, author, "route file changed")
+			_, err := m.ApplyTrial(changes, "", author, "route file changed")
 			return cmp.Or(err, routes.ErrOnTrial)
 		}
 		plan.Replaces = running.Ref()

@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/node/routes"
 	"github.com/meshgw/meshgw/routetable/trial"
 )
 
@@ -34,6 +35,9 @@ func (t *Trials) Explain(q api.ExplainRequest, current api.Explanation) (api.Exp
 	known := r.Known
 	candidate := r.candidate
 	t.mu.Unlock()
+	if known.Team != "" && !routes.IsInAreas(candidate, known.Team, q) {
+		return current, nil
+	}
 	on := &api.ExplainedTrial{ID: known.ID(), Share: known.Share.Percent() / 100, Key: string(known.Key)}
 	on.Candidate = headerOf(q, previewHeader) == known.PreviewSecret()
 	if !on.Candidate && known.Share > 0 {

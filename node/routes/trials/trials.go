@@ -49,7 +49,7 @@ type Member struct {
 // Routes makes and applies tables with the changes of a trial in them. routes.Routes implements it.
 type Routes interface {
 	Candidate(changes []trial.Change) (*routetable.Table, error)
-	ApplyTrial(changes []trial.Change, author, message string) (api.Applied, error)
+	ApplyTrial(changes []trial.Change, team, author, message string) (api.Applied, error)
 	ExplainBy(table *routetable.Table, q api.ExplainRequest) (api.Explanation, error)
 }
 
@@ -278,7 +278,8 @@ func truncate(text string) string {
 type Serving struct {
 	Ref     string
 	Table   *routetable.Table
-	All     bool // tenants or access differ
+	All     bool   // tenants or access differ
+	Team    string // if set, only the requests in this team's areas take part
 	Split   trial.Split
 	Key     trial.Key
 	Preview string
@@ -310,6 +311,7 @@ func (t *Trials) Serving(inUse *routetable.Table) *Serving {
 	s := &Serving{
 		Ref:     r.Ref(),
 		Table:   r.candidate,
+		Team:    r.Team,
 		Split:   r.Split(r.Share),
 		Key:     r.Key,
 		Preview: r.PreviewSecret(),
@@ -487,7 +489,7 @@ func (t *Trials) grow(k *trial.Known, share trial.Share) {
 
 // apply applies the change for all clients, and ends the trial.
 func (t *Trials) apply(k *trial.Known, when string) (api.Applied, error) {
-	applied, err := t.cfg.Routes.ApplyTrial(k.Changes, k.Author, cmp.Or(k.Message, "trial "+k.ID()))
+	applied, err := t.cfg.Routes.ApplyTrial(k.Changes, k.Team, k.Author, cmp.Or(k.Message, "trial "+k.ID()))
 	if err != nil {
 		return applied, err
 	}

@@ -146,7 +146,7 @@ func (n *node) Candidate([]trial.Change) (*routetable.Table, error) {
 	return new(routetable.Table), nil
 }
 
-func (n *node) ApplyTrial([]trial.Change, string, string) (api.Applied, error) {
+func (n *node) ApplyTrial([]trial.Change, string, string, string) (api.Applied, error) {
 	n.net.mu.Lock()
 	n.applied++
 	n.net.mu.Unlock()
@@ -358,7 +358,7 @@ func TestLargeTrialsInARowFindRoom(t *testing.T) {
 			if _, err := all.nodes[i%2].Begin(t.Context(), trials.Plan{Steps: []trial.Share{100}}, large, 12, "ops", ""); err != nil {
 				t.Fatalf("trial %d: %v", i+1, err)
 			}
-			if _, err := all.nodes[0].Stop("by ops"); err != nil {
+			if _, err := all.nodes[0].Stop("", "by ops"); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(2 * time.Minute)
@@ -378,27 +378,27 @@ func TestUsersGrowPromoteAndStopATrial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := start(t, 2)
 		a, b := all.nodes[0], all.nodes[1]
-		if _, err := a.Grow("", "ops"); err == nil {
+		if _, err := a.Grow("", "", "ops"); err == nil {
 			t.Error("grew without a trial")
 		}
 		a.begin(t, 0)
 		for share, ok := range map[string]bool{"": false, "20%": false, "60%": false, "x": false} {
-			if _, err := b.Grow(share, "ops"); (err == nil) != ok {
+			if _, err := b.Grow(share, "", "ops"); (err == nil) != ok {
 				t.Errorf("grow %q: %v", share, err)
 			}
 		}
-		if got, err := b.Grow("50%", "ops"); err != nil || got.Share != .5 {
+		if got, err := b.Grow("50%", "", "ops"); err != nil || got.Share != .5 {
 			t.Errorf("grow: %+v, %v", got, err)
 		}
 		time.Sleep(time.Second)
 		if got := a.Show().Running.Share; got != .5 {
 			t.Errorf("the other node has %v", got)
 		}
-		if got, err := a.Stop("by ops"); err != nil || got.End == nil || got.End.Kind != api.TrialStopped {
+		if got, err := a.Stop("", "by ops"); err != nil || got.End == nil || got.End.Kind != api.TrialStopped {
 			t.Errorf("stop: %+v, %v", got, err)
 		}
 		a.begin(t, 0)
-		if got, err := b.Promote("ops"); err != nil || got.ID != "14@n1" {
+		if got, err := b.Promote("", "ops"); err != nil || got.ID != "14@n1" {
 			t.Errorf("promote: %+v, %v", got, err)
 		}
 		time.Sleep(time.Second)

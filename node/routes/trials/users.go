@@ -1,6 +1,7 @@
 package trials
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -23,6 +24,9 @@ type Plan struct {
 	Key     trial.Key
 	Expect  trial.Outcome
 	Usual   bool // see trial.Trial
+
+	Team  string        // see trial.Trial
+	Limit time.Duration // see trial.Trial
 
 	Replaces string // the running trial, as Trial.Ref, which ends when this one begins
 }
@@ -57,6 +61,38 @@ func ParsePlan(o *api.TrialOptions) (p Plan, err error) {
 	return p, nil
 }
 
+// teamLimit is how long a team may keep the mesh's only trial, unless the route table asks for longer trials.
+const teamLimit = time.Hour
+
+// ForTeam returns the plan for a team's trial, or an *api.Problem if it would take too long. usual is the trial block
+// of the route table, and may be nil.
+func (p Plan) ForTeam(team string, usual *routetable.Trial) (Plan, error) {
+	p.Team = team
+	p.Limit = teamLimit
+	if usual != nil {
+		p.Limit = max(p.Limit, usual.Duration())
+	}
+	if p.StepFor > p.Limit/time.Duration(len(p.Steps)) {
+		const format = "nothing was changed: all steps of a team's trial may last up to %s together: shorten --for"
+		return p, api.NewProblem(http.StatusUnprocessableEntity, format, routetable.Duration(p.Limit))
+	}
+	return p, nil
+}
+
+// Occupied returns the error for a change that has to wait for a running trial. team is the team of the change, and may
+// be empty. advice is for callers who may end the trial.
+func Occupied(running *trial.Known, team, advice string) *api.Problem {
+	p := api.NewProblem(http.StatusConflict, "nothing was changed: %s", advice)
+	if team != "" || running.Team != "" {
+		p.Type = api.TypeTrialRunning
+	}
+	if team != "" && team != running.Team {
+		p.Detail = "nothing was changed: another trial is running, and only one can run at a time. " +
+			"Try again later, or add --wait all to wait for your turn"
+	}
+	return p
+}
+
 // holdTimeout is how long Begin waits until all nodes have the new table. It takes milliseconds.
 const holdTimeout = 2 * time.Second
 
@@ -79,11 +115,8 @@ func (t *Trials) Begin(
 		running = t.current()
 	}
 	if running != nil {
-		return api.Trial{}, api.NewProblem(
-			http.StatusConflict,
-			"nothing was changed: trial %s is running. End it first with `meshgw routes trial stop` or `promote`",
-			running.ID(),
-		)
+		const advice = " is running. End it first with `meshgw routes trial stop` or `promote`"
+		return api.Trial{}, Occupied(running, p.Team, "trial "+running.ID()+advice)
 	}
 	next := &trial.Trial{
 		Number:  base + 1,
@@ -91,6 +124,8 @@ func (t *Trials) Begin(
 		Seed:    newSeed(),
 		Changes: changes,
 		Base:    base,
+		Team:    p.Team,
+		Limit:   p.Limit,
 		Author:  by,
 		Message: message,
 		At:      t.cfg.Now().UTC(),
@@ -112,10 +147,8 @@ func (t *Trials) Begin(
 	t.awaitHolders(ctx, next.Ref())
 	running = t.current()
 	if running == nil || running.Ref() != next.Ref() {
-		return api.Trial{}, api.NewProblem(
-			http.StatusConflict,
-			"nothing was changed: another trial began at the same time",
-		)
+		winner := cmp.Or(running, &trial.Known{Trial: next})
+		return api.Trial{}, Occupied(winner, p.Team, "another trial began at the same time")
 	}
 	if next.Steps[0] > running.Share {
 		t.grow(running, next.Steps[0])
@@ -176,20 +209,24 @@ func (t *Trials) Find(content string) (running, ended *trial.Known) {
 // Running reports whether a trial is running.
 func (t *Trials) Running() bool { return t.current() != nil }
 
-// find returns the running trial for a user.
-func (t *Trials) find() (*trial.Known, error) {
+// find returns the running trial for a user. A team can find only its own trial.
+func (t *Trials) find(team string) (*trial.Known, error) {
 	running := t.current()
 	if running == nil {
 		return nil, api.NewProblem(http.StatusNotFound, "no trial is running")
 	}
+	if team != "" && running.Team != team {
+		return nil, api.NewProblem(http.StatusForbidden, "the running trial does not belong to team %s", team)
+	}
 	return running, nil
 }
 
-// Grow raises the share of the clients. An empty share is the next step.
-func (t *Trials) Grow(share, by string) (api.Trial, error) {
+// Grow raises the share of the clients. An empty share is the next step. Here and in Promote and Stop, team is
+// the team for which the user acts, and may be empty.
+func (t *Trials) Grow(share, team, by string) (api.Trial, error) {
 	t.begin.Lock()
 	defer t.begin.Unlock()
-	running, err := t.find()
+	running, err := t.find(team)
 	if err != nil {
 		return api.Trial{}, err
 	}
@@ -230,10 +267,10 @@ func (t *Trials) Grow(share, by string) (api.Trial, error) {
 }
 
 // Promote applies the change for all clients.
-func (t *Trials) Promote(by string) (api.Applied, error) {
+func (t *Trials) Promote(team, by string) (api.Applied, error) {
 	t.begin.Lock()
 	defer t.begin.Unlock()
-	running, err := t.find()
+	running, err := t.find(team)
 	if err != nil {
 		return api.Applied{}, err
 	}
@@ -241,10 +278,10 @@ func (t *Trials) Promote(by string) (api.Applied, error) {
 }
 
 // Stop ends the running trial. All clients get the old table again.
-func (t *Trials) Stop(reason string) (api.Trial, error) {
+func (t *Trials) Stop(team, reason string) (api.Trial, error) {
 	t.begin.Lock()
 	defer t.begin.Unlock()
-	running, err := t.find()
+	running, err := t.find(team)
 	if err != nil {
 		return api.Trial{}, err
 	}
@@ -322,6 +359,7 @@ func (t *Trials) ShowTrial(k *trial.Known) api.Trial {
 		ID:        k.ID(),
 		At:        k.At,
 		By:        k.Author,
+		Team:      k.Team,
 		Message:   k.Message,
 		Share:     k.Share.Percent() / 100,
 		Steps:     []float64{},
