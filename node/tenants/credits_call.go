@@ -57,13 +57,14 @@ func (s *Store) describeCredits(t *routetable.CompiledTenant, limit string) api.
 
 // creditsCall returns the admin call that sets the totals.
 func (s *Store) creditsCall() admincalls.Call {
+	name := admincalls.Path("name", "The name of the tenant.")
 	return admincalls.Call{
 		Pattern: "POST /v1/tenants/{name}/credits", ID: "setTenantCredits", Since: "0.11.0",
 		Roles: admincalls.Write | admincalls.Tenants,
 		Needs: datastate.Damaged,
 		About: "Set the totals of a stored tenant's prepaid credits. The largest total wins, so calls can be " +
 			"repeated and reordered. A lower total changes nothing, and gets a warning.",
-		Params: append([]admincalls.Param{admincalls.Path("name", "The name of the tenant.")}, admincalls.WaitParams()...),
+		Params: append([]admincalls.Param{name}, admincalls.WaitParams()...),
 		Query:  admincalls.Strict,
 		Body:   api.TenantCreditsRequest{}, Result: api.TenantCreditsChange{},
 		Statuses: admincalls.Statuses{
@@ -88,7 +89,7 @@ func checkCreditsRequest(r api.TenantCreditsRequest) error {
 	case r.Limit == "":
 		return invalid("limit", errors.New("expected the name of a limit with credits"))
 	case r.Granted == nil && r.Withdrawn == nil:
-		return invalid("granted", errors.New("expected granted, withdrawn or both, as totals since the tenant's creation"))
+		return invalid("granted", errors.New("expected the totals granted, withdrawn or both"))
 	case !isCredits(orZero(r.Granted)):
 		return invalid("granted", errCredits)
 	case !isCredits(orZero(r.Withdrawn)):

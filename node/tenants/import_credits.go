@@ -68,7 +68,8 @@ func (im *importer) importCredits(t api.TenantRecord, ids []uint64) error {
 		if isNew {
 			raise("drawn", totalImported, c.Drawn)
 		} else if c.Drawn > 0 {
-			im.ignoredDraws = append(im.ignoredDraws, ignoredDraw{im.find(t.Name).tenant.CompiledTenant, limit, c.Drawn})
+			stored := im.find(t.Name).tenant.CompiledTenant
+			im.ignoredDraws = append(im.ignoredDraws, ignoredDraw{stored, limit, c.Drawn})
 		}
 		if len(im.writes) == writes {
 			continue

@@ -118,6 +118,9 @@ func appendLine(b []byte, x *exchange.Exchange, err error, took time.Duration) [
 	if x.Result.Cache != "" {
 		b = appendText(append(b, `,"cache":`...), message.UnsafeBytes(x.Result.Cache))
 	}
+	if x.Scratch.Tally.IsBilled {
+		b = append(b, `,"billed":true`...)
+	}
 	if x.Result.Usage != nil {
 		b = appendUsage(b, x.Result.Usage)
 	}

@@ -28,9 +28,6 @@ func isSkipped(x *exchange.Exchange) bool {
 // appendRequestHeaders appends the field request_headers if the route lists any. Only a client's own request gets the
 // field. A subrequest or a request from another gateway may carry secrets that this route does not know as such.
 func appendRequestHeaders(b []byte, x *exchange.Exchange, mask keyMask) []byte {
-	if x.Scratch.Tally.IsBilled {
-		b = append(b, `,"billed":true`...)
-	}
 	route := x.ClientRoute()
 	if route == nil || route.AccessLog == nil || len(route.AccessLog.Headers) == 0 {
 		return b
