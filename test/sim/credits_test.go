@@ -84,7 +84,6 @@ func (w *wallet) post(m *machine, path string, tokens int) verdict {
 	}
 	r.Header.Set("X-Api-Key", w.key)
 	r.Header.Set("X-Tokens", strconv.Itoa(tokens))
-	r.Header.Set("X-Hold", "500ms")
 	response, err := m.process.transport.RoundTrip(r)
 	if err != nil {
 		return verdict{body: err.Error()}
@@ -260,7 +259,13 @@ func TestAReservationNeedsCreditsThatCoverIt(t *testing.T) {
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		server := &http.Server{Handler: http.HandlerFunc(serveModel), ReadHeaderTimeout: time.Hour}
+		model := func(response http.ResponseWriter, r *http.Request) {
+			time.Sleep(500 * time.Millisecond)
+			tokens, _ := strconv.Atoi(r.Header.Get("X-Tokens"))
+			response.Header().Set("Content-Type", "application/json")
+			_, _ = fmt.Fprintf(response, `{"usage":{"prompt_tokens":1,"completion_tokens":%d}}`, tokens-1)
+		}
+		server := &http.Server{Handler: http.HandlerFunc(model), ReadHeaderTimeout: time.Hour}
 		defer server.Close()
 		go func() { _ = server.Serve(l) }()
 		wantBalanceOf := func(balance int) {
