@@ -38,8 +38,8 @@ func (b *Books) DrawsGap() string {
 	}
 	for _, name := range b.disk.dir.UnrecoveredFiles() {
 		if strings.HasPrefix(name, archive.Folder) {
-			return "the credits that were drawn may be too low, because this node has a damaged or incomplete file, see " +
-				name + ". To accept the loss, run 'meshgw accept-loss'"
+			return "drawn credits may be missing, because this node has a damaged or incomplete file, see " + name +
+				". To accept the loss, run 'meshgw accept-loss'"
 		}
 	}
 	return ""

@@ -174,7 +174,8 @@ type namedKey struct {
 }
 
 func nameKey(entry string, h *statement.Heading) namedKey {
-	return namedKey{entry: entry, account: statement.Account(&h.Terms), quota: h.Quota, limit: xxhash.Sum64String(h.Limit)}
+	limit := xxhash.Sum64String(h.Limit)
+	return namedKey{entry: entry, account: statement.Account(&h.Terms), quota: h.Quota, limit: limit}
 }
 
 // writeHeading adds a heading unless it exists, its month is closed, or there is no room. It sets the Reset of a
