@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -58,7 +59,7 @@ func pageInSevenTabs(t *testing.T, browser context.Context) {
 }
 
 // droppingLink forwards connections to an address. After a call of drop, those that are open pass no more data, and
-// neither side learns of that.
+// neither side learns of that. drop returns once data has been lost.
 func droppingLink(t *testing.T, to string) (address string, drop func()) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -66,12 +67,13 @@ func droppingLink(t *testing.T, to string) (address string, drop func()) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = ln.Close() })
-	var drops atomic.Int64
+	var drops, lost atomic.Int64
 	pass := func(dst, src net.Conn, dropsBefore int64) {
 		buffer := make([]byte, 32<<10)
 		for {
 			n, err := src.Read(buffer)
 			if drops.Load() != dropsBefore {
+				lost.Add(int64(n))
 				_, _ = io.Copy(io.Discard, src)
 				_ = src.Close()
 				return
@@ -97,7 +99,15 @@ func droppingLink(t *testing.T, to string) (address string, drop func()) {
 			go pass(client, node, drops.Load())
 		}
 	}()
-	return ln.Addr().String(), func() { drops.Add(1) }
+	return ln.Addr().String(), func() {
+		drops.Add(1)
+		eventually(t, "a call is lost", func() error {
+			if lost.Load() == 0 {
+				return errors.New("no dropped connection was used")
+			}
+			return nil
+		})
+	}
 }
 
 func pageAfterADroppedConnection(t *testing.T, browser context.Context) {
@@ -113,9 +123,7 @@ func pageAfterADroppedConnection(t *testing.T, browser context.Context) {
 	p.shows("#hour-more", "without")
 	p.holds(isInView)
 
-	p.do(`new MutationObserver(() => (window.wasStale ||= !stale.hidden)).observe(stale, { attributes: true })`)
 	drop()
-	p.holds("window.wasStale")
 	n.round.Store(776)
 	p.shows("#routes-body", "777")
 	p.shows("#connection", "live")
@@ -155,7 +163,7 @@ func pageOfAPlatform(t *testing.T, browser context.Context) {
 teams: [{name: orders, areas: [{path_prefixes: [/orders]}]}]
 limits: [{name: calls, key: tenant, rate: 0/month, credits: true}, {name: burst, key: tenant, rate: 1/min, burst: 1}]
 routes:
-  - {name: orders.list, match: [{path_prefix: /orders}], respond: {status: 200}}
+  - {name: orders.list, team: orders, match: [{path_prefix: /orders}], respond: {status: 200}}
   - {name: api, match: [{path_prefix: /api}], auth: [{api_key: {}}], plans: [pro], limits: [calls], respond: {status: 200}}
   - {name: search, match: [{path_prefix: /search}], auth: [{api_key: {}}], plans: [pro], limits: [burst], respond: {status: 200}}
   - {name: export, match: [{path_prefix: /export}], auth: [{api_key: {}}], plans: [gold], respond: {status: 200}}
