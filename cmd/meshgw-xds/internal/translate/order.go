@@ -21,18 +21,23 @@ type candidate struct {
 	pattern string // the narrowest host pattern of the route that covers the host
 	literal int    // the length of the regular expression's literal prefix, in bytes
 	created time.Time
+	isArea  bool // rule is the area of a team
 }
 
 // candidates returns the matches for calls to a host, in the order in which they are tried. Clients use a single list of
 // routes for a host, so the list includes the routes of all patterns that cover the host. The list is empty unless a route
 // names the host or a pattern narrower than "*". Otherwise every misspelt name would resolve.
+//
+// The areas of teams come first, and replace the teams' routes.
 func candidates(t *routetable.Table, host string) []candidate {
 	var all []candidate
 	isNamed := false
-	for _, rule := range t.CompiledRoutes() {
+	areaCount := len(t.AreaRoutes())
+	for at, rule := range t.DeclaredRoutes() {
+		isArea := at < areaCount
 		pattern := narrowest(match.Hosts(rule.Spec.Hosts), host)
 		isElsewhere := len(rule.Spec.Listeners) > 0 && !slices.Contains(rule.Spec.Listeners, plainListener)
-		if pattern == "" || rule.TCP || isElsewhere {
+		if pattern == "" || rule.TCP || (isElsewhere && !isArea) {
 			continue
 		}
 		isNamed = isNamed || pattern != "*"
@@ -49,6 +54,7 @@ func candidates(t *routetable.Table, host string) []candidate {
 					pattern: pattern,
 					literal: literalLength(m.PathRegex),
 					created: created,
+					isArea:  isArea,
 				})
 			}
 		}
@@ -87,6 +93,12 @@ func compareHosts(a, b string) int {
 
 // compare orders matches as routetable.Table.Match does.
 func compare(a, b candidate) int {
+	switch {
+	case a.isArea && !b.isArea:
+		return -1
+	case b.isArea && !a.isArea:
+		return 1
+	}
 	return cmp.Or(
 		compareHosts(a.pattern, b.pattern),
 		cmp.Compare(precedenceOf(b.rule), precedenceOf(a.rule)),

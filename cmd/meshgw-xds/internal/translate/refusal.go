@@ -22,6 +22,8 @@ func (m *Mesh) refusal(c *candidate) *Refusal {
 	r := c.rule
 	because := func(code codes.Code, reason string) *Refusal { return &Refusal{r.Name, code, reason} }
 	switch {
+	case c.isArea:
+		return because(codes.PermissionDenied, "only nodes serve the areas of teams")
 	case r.Broken != "":
 		return because(codes.Unavailable, r.Broken)
 	case len(r.Auth) > 0:
