@@ -17,6 +17,7 @@ const (
 	showTrial     = "meshgw routes trial show"
 	fixListeners  = "meshgw routes get # save it, correct the listeners of the route, then: meshgw routes apply FILE"
 	fixGuard      = "meshgw routes get # save it, correct the route, then: meshgw routes apply FILE"
+	fixArea       = "meshgw routes get # save it, correct the area, then: meshgw routes apply FILE"
 	showLimits    = "meshgw limits show"
 	showTop       = "meshgw top"
 	showErrors    = "meshgw top --sort errors"

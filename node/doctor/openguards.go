@@ -3,13 +3,14 @@ package doctor
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/meshgw/meshgw/api"
 )
 
 // OpenGuard is a reason for which an edit of a route in service would be refused.
 type OpenGuard struct {
-	Route      string `json:"route"`
+	Route      string `json:"route"`                // team/NAME for an area
 	Controller string `json:"controller,omitempty"` // the controller that owns the route, if any
 	Reason     string `json:"reason"`
 }
@@ -24,6 +25,9 @@ func (r Survey) openGuards(ofControllers bool) []api.Finding {
 	return found.findings("guard_open", func(g OpenGuard, _ []string) (what, next string) {
 		if ofControllers {
 			return fmt.Sprintf("route %s of the controller %s: %s", g.Route, g.Controller, g.Reason), showTable
+		}
+		if strings.HasPrefix(g.Route, "team/") {
+			return g.Reason, fixArea
 		}
 		return fmt.Sprintf("route %s: %s", g.Route, g.Reason), fixGuard
 	})

@@ -42,6 +42,7 @@ func (r Survey) routes(shares []*routeShares) api.Check {
 		c.Findings,
 		harmful,
 		r.openGuards(false),
+		r.reported("teams_unsupported", "area_clash", "team_route_broken", "team_removed"),
 		r.staleEnvoys(),
 		r.reported("proxy_untrusted"),
 		r.reported("region_without_nodes"),

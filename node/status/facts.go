@@ -94,6 +94,7 @@ func (rep *Reporter) factsWith(states map[string]reach.State) doctor.Facts {
 		Certificates: rep.Certificates(maxAutomatic),
 		Unissued:     unissued(status.Certificates),
 	}
+	f.Routes.Pending = withoutBrokenTeamRoutes(f.Routes.Pending, rep.Routes.Table())
 	f.ListenerCertificates = rep.listenerCertificates()
 	f.Trends, f.Errors = rep.routeTrends().Facts(rep.Self.Now())
 	reuseFailures := rep.Plane.ReuseFailures()
@@ -125,6 +126,14 @@ func (rep *Reporter) factsWith(states map[string]reach.State) doctor.Facts {
 	}
 	f.Clock = rep.Self.Now().UTC() // last, because the calls above take time
 	return f
+}
+
+// withoutBrokenTeamRoutes leaves out the routes that package routes reports together, in one finding for each team.
+func withoutBrokenTeamRoutes(pending []api.Pending, table *routetable.Table) []api.Pending {
+	return slices.DeleteFunc(slices.Clone(pending), func(p api.Pending) bool {
+		rule := table.CompiledRoute(p.Name)
+		return p.Kind == routetable.KindRoute && rule != nil && rule.Spec.Team != "" && rule.Broken != ""
+	})
 }
 
 // upstreamFacts returns the facts of all upstreams, and the limits that they are close to.

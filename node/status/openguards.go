@@ -68,5 +68,9 @@ func findOpenGuards(table *routetable.Table) (found []doctor.OpenGuard) {
 			})
 		}
 	}
+	areas := table.OpenAreas()
+	for _, p := range areas[:min(len(areas), maxFailures)] {
+		found = append(found, doctor.OpenGuard{Route: p.Object, Reason: p.Message + " [" + p.Name + "]"})
+	}
 	return found
 }
