@@ -32,6 +32,9 @@
 // its node must fetch the entries again (damagedfiles_test.go). A restored mesh must have exactly the data of its
 // backup, and returning nodes of the old mesh must neither join it nor change it (restore_test.go).
 //
+// Three teams make random edits through partitions and crashes (teams_test.go). Only an area's team may serve its
+// requests, and removing a team's objects must change no answer outside its areas.
+//
 // Scenarios with join tokens (nodenames_test.go) check that no two machines are admitted under one name.
 //
 // Scenarios with clients (TestClientSeeds) judge responses during faults and after them. README.md describes
