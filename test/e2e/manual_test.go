@@ -67,7 +67,7 @@ func TestTheExamplesOfTheGuidesWorkAsWritten(t *testing.T) {
 		"rewrites.md", "route-files.md", "routing.md", "traefik.md", "canary-rollouts.md",
 		"upstreams.md", "caddy.md", "haproxy.md", "from-envoy.md", "counting-by-status.md",
 		"token-limits.md", "sell-an-api.md", "monthly-quotas.md", "plan-changes.md", "cells.md", "maintenance.md",
-		"credits.md",
+		"credits.md", "teams.md",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
