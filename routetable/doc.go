@@ -13,6 +13,7 @@
 //   - template: texts with placeholders.
 //   - auth: credentials and access lists.
 //   - upstream, limit, tenant and listener: the objects of these kinds.
+//   - team: teams, their areas, and the rules for their objects. TEAMS.md explains the design.
 //   - tcp: TCP routes.
 //   - trial: canary rollouts.
 //

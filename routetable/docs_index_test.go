@@ -77,6 +77,7 @@ func guides() []guide {
 		{"Traffic splitting", "canary-rollouts.md#split-traffic-by-weight", ""},
 		{"Mirroring", "canary-rollouts.md#mirror-requests", ""},
 		{"Logs, metrics and traces", "observability.md", ""},
+		{"Teams", "teams.md", "teams upstreams.team limits.team"},
 		{"Back up and restore", "backup.md", "owners"},
 		{"Warnings", "reference/warnings.md", "upstreams.ignore_warnings limits.ignore_warnings"},
 	}

@@ -21,14 +21,14 @@ func subjects() map[string][]subject {
 	return map[string][]subject{
 		"Route": routeSubjects(),
 		"Upstream": {
-			{"Name and endpoints", "name endpoints protocol on_demand ignore_warnings"},
+			{"Name and endpoints", "name team endpoints protocol on_demand ignore_warnings"},
 			{"Load balancing and regions", "balance failover"},
 			{"Health", "health_check circuit_breaker outlier"},
 			{"Requests", "timeouts retries host_header credentials"},
 			{"Connections", "tls max_connections max_pending keepalive proxy_protocol tcp_keepalive"},
 		},
 		"Limit": {
-			{"Name and amount", "name rate burst concurrency key count ignore_warnings"},
+			{"Name and amount", "name team rate burst concurrency key count ignore_warnings"},
 			{"Enforcement", "scope wait when_isolated shadow x_ratelimit_headers"},
 			{"Rates for plans and tenants", "plan_rates plan_overage credits tenant_rates"},
 			{"Tokens and other costs", "cost weights reserve_max_tokens reserve_output_tokens include_usage"},

@@ -51,6 +51,9 @@ func blocksOf(top reflect.StructField) []*block {
 	all := []*block{{path: []string{keyOf(top)}, typ: typ}}
 	children := map[*block][]*block{}
 	for i := 0; i < len(all); i++ {
+		if all[i].typ == reflect.TypeFor[routetable.Auth]() && keyOf(top) != "routes" {
+			continue // the page of routes describes the methods
+		}
 		for _, f := range orderedFields(all[i].typ) {
 			_, inner := valueType(f.Type)
 			if inner == nil {

@@ -10,13 +10,20 @@ import (
 var KeySubjects = []KeySubject{
 	{"Name and matching", []RouteKey{
 		{"name", "routing.md", NoStep, 0, OverTCP | EnvoyDirect | GRPCApplies, TeamSets},
-		{"team", "routing.md", NoStep, 0, 0, TeamSets},
+		{"team", "teams.md", NoStep, 0, 0, TeamSets},
 		{"hosts", "routing.md", StepMatch, 4, OverTCP | EnvoyDirect | GRPCApplies, TeamSets},
 		{"match", "routing.md", StepMatch, 5, EnvoyDirect | GRPCApplies, TeamSets},
 		{"listeners", "routing.md#listeners", StepMatch, 1, OverTCP | GRPCApplies, AreaSets},
 		{"precedence", "routing.md#which-route-answers", StepMatch, 6, EnvoyDirect | GRPCApplies, TeamSets},
 		{"created", "routing.md#which-route-answers", NoStep, 0, OverTCP | EnvoyDirect | GRPCApplies, TeamSets},
-		{"encoded_slashes", "routing.md#how-paths-are-normalized", StepMatch, 7, InPolicy | EnvoyDirect | GRPCIgnores, TeamSets},
+		{
+			"encoded_slashes",
+			"routing.md#how-paths-are-normalized",
+			StepMatch,
+			7,
+			InPolicy | EnvoyDirect | GRPCIgnores,
+			TeamSets,
+		},
 		{"leading_slashes", "routing.md#how-paths-are-normalized", StepMatch, 8, EnvoyDirect | GRPCIgnores, TeamSets},
 		{"ignore_warnings", "reference/warnings.md", NoStep, 0, OverTCP | EnvoyDirect | GRPCApplies, TeamSets},
 	}},

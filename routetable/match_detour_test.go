@@ -190,7 +190,7 @@ func TestExplainNamesWhatCameClose(t *testing.T) {
 		tabletest.Respond("any", nil),
 	}})
 	e := routetable.Explain(table, get("a.io", "/v1/x"))
-	want := "{winner   0 3 [host a.io path_prefix /v1] [{any 0 [] the more exact host} {post 0 [method POST] }]}"
+	want := "{winner    0 3 [host a.io path_prefix /v1] [{any 0 [] the more exact host} {post 0 [method POST] }]}"
 	if got := fmt.Sprint(e); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

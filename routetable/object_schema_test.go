@@ -33,6 +33,8 @@ func words() map[string][]any {
 		"Route.tls":                {"auto", "off", "passthrough"},
 		"Route.webdav_destination": {"endpoint", "client"},
 		"Route.satisfy":            {"any", "all"},
+		"Area.tls":                 {"auto", "off"},
+		"Area.satisfy":             {"any", "all"},
 		"Route.upgrade":            {"any", "websocket", "off"},
 		"Retries.on":               {"connect_failure", "reset", "stalled", 409, 429, 500, 502, 503, 504, "409", "429", "500", "502", "503", "504", "5xx"},
 		"ForwardAuth.protocol":     {"forward_auth", "ext_authz"},

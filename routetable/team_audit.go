@@ -111,7 +111,8 @@ func (o *opening) text() string {
 		cure = "give the area the same guards"
 	}
 	return fmt.Sprintf(
-		"areas[%d] of the team %q takes %s without the %s of %s: %s. If it is meant to, add exempt_from: [%s] to the area",
+		"areas[%d] of the team %q takes %s without the %s of %s: %s. "+
+			"If it is meant to, add exempt_from: [%s] to the area",
 		o.area.position,
 		o.area.team.Name,
 		o.request,

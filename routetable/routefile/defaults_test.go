@@ -124,6 +124,7 @@ func strictRoute(t *testing.T, defaults, keys string) map[string]any {
 func TestEveryActionInheritsExactlyTheDefaultsThatItCanUse(t *testing.T) {
 	t.Parallel()
 	sampled := []string{"name", "cell_upstreams", "plan_upstreams"} // the next test has the maps, which need plans
+	sampled = append(sampled, "team")                               // it needs a name with the team's prefix
 	for heirs, samples := range sampleDefaults() {
 		for _, sample := range samples {
 			key, _, _ := strings.Cut(sample, ":")

@@ -47,7 +47,7 @@ func TestAFileSaysHowChangesAreTried(t *testing.T) {
 		"trial: {share: some}":                 "1:16: trial.share: expected a share of the clients such as 5%, got \"some\"",
 		"trial: {for: 10m}":                    "1:9: trial: share is missing",
 		"trial: 5%":                            "1:8: trial: expected a mapping with share, for, by, got a value",
-		"defaults: {setting: {share: 5%}}":     "1:12: defaults.setting: unknown key \"setting\": expected upstream, route, limit, tenant, access or listener",
+		"defaults: {setting: {share: 5%}}":     "1:12: defaults.setting: unknown key \"setting\": expected upstream, route, limit, tenant, access, listener or team",
 	} {
 		file, err := routefile.Decode(nil, routefile.Source{Data: []byte(text + "\n" + routes)})
 		got := ""

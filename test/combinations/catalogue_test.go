@@ -142,7 +142,7 @@ func actions() []*entry {
 	}, {
 		Name:   "redirect-template",
 		Route:  `redirect: {host: "www.${request.host}", path_format: "/moved${request.path}", query: "by=${route.name}"}`,
-		Effect: func(p *probe) { p.header(p.get("private"), "location", "/private.txt?by="+p.id) },
+		Effect: func(p *probe) { p.header(p.get("private"), "location", "/private.txt?by="+p.routeName()) },
 	}, {
 		Name:    "files",
 		Feature: "files",
@@ -542,7 +542,7 @@ func requestChanges() []*entry {
 	}, {
 		Name:   "set-request-header",
 		Route:  `request_headers: {set: {x-route: "of ${route.name}"}}`,
-		Effect: func(p *probe) { p.received(p.get("private"), "x-route", "of "+p.id) },
+		Effect: func(p *probe) { p.received(p.get("private"), "x-route", "of "+p.routeName()) },
 	}, {
 		Name:  "underscores",
 		Route: `underscores_in_headers: true`,
@@ -875,6 +875,15 @@ func circumstances() []*entry {
 			p.rejected(p.send(p.request("private").with("x-meshgw-preview", "").at(guardedPath+"/private.txt")), http.StatusNotFound)
 		},
 	}, {
+		Name:  "team", // see giveToTeam
+		Route: `team: $ID`,
+		// A team's page is fetched only for a forwarded request, and the effect of that entry is a rejection.
+		Excludes: []string{"error-page-service"},
+		Others:   `{name: rival-$ID, match: [{path: "$PATH/claimed"}], respond: {status: 200, body: rival}, ignore_warnings: [shadowed]}`,
+		Effect: func(p *probe) {
+			p.expect(p.get("claimed").Body != "rival", "an operator's route without a precedence won in the area of a team")
+		},
+	}, {
 		Name:   "part",
 		Others: `{match: [{path: /gathered}], gather: [{name: part, path: "$PATH/private.txt"}]}`,
 		Effect: isGathered,
@@ -887,8 +896,8 @@ func exemptions() map[string]string {
 		"route.allow_http":         "See feature.https_redirect.",
 		"feature.https_redirect":   "It is a setting of the whole node, and responds before a route applies any of its keys.",
 		"route.exempt_from":        "It only changes the outcome of validation.",
-		"route.ignore_warnings":    "It only changes the output of validation.",
 		"upstream.ignore_warnings": "It only changes the output of validation.",
+		"upstream.team":            "The entry team sets it on all upstreams of its combination.",
 		"route.created":            "It only breaks ties between routes.",
 		"route.priority":           "It has an effect only on an overloaded node.",
 		"route.rate_limits":        "The route answers only Envoy's gRPC call, to which the rules for HTTP resources do not apply.",

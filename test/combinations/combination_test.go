@@ -64,6 +64,8 @@ func (c *combination) host() string {
 	return c.id + ".test"
 }
 
+func (c *combination) routeName() string { return fmt.Sprint(c.route["name"]) }
+
 // has reports whether the route has a key.
 func (c *combination) has(key string) bool { return c.route[key] != nil }
 
@@ -141,7 +143,31 @@ func (c *combination) build(id string, variables []string) error {
 	addDefaults(upstream, parse(expand(baseUpstream)))
 	c.addUpstreams(upstream)
 	c.useWildcard()
+	c.giveToTeam()
 	return nil
+}
+
+// giveToTeam gives the routes and upstreams of the combination to a team with its id, if the route has the key team.
+func (c *combination) giveToTeam() {
+	if !c.has("team") {
+		return
+	}
+	c.route["name"] = c.id + ".route"
+	for _, o := range slices.Concat(c.routes, c.upstreams) {
+		if strings.HasPrefix(fmt.Sprint(o["name"]), c.id+".") {
+			o["team"] = c.id
+		}
+	}
+}
+
+// team returns the declaration of the combination's team, whose area is the whole host. It may use the shared objects.
+func (c *combination) team(shared []string) object {
+	return object{
+		"name":      c.id,
+		"areas":     []object{{"hosts": []string{c.id + ".test", "*." + c.id + ".test"}}},
+		"addresses": []string{"127.0.0.0/8", "localhost"},
+		"uses":      shared,
+	}
 }
 
 // useWildcard makes the routes match the subdomain of their host by a wildcard, if the host has one.

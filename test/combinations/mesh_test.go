@@ -246,7 +246,18 @@ func (m *mesh) document(all []*combination) []byte {
 	}
 	doc["tenants"] = tenants
 	doc["limits"] = m.limits
+	var shared []string
+	var teams []object
+	for _, kind := range []string{"upstream", "limit"} {
+		for _, o := range objectsIn(doc[kind+"s"]) {
+			shared = append(shared, fmt.Sprint(kind, "/", o["name"]))
+		}
+	}
 	for _, c := range all {
+		if c.has("team") {
+			teams = append(teams, c.team(shared))
+			doc["teams"] = teams
+		}
 		for _, route := range c.routes {
 			doc["routes"] = append(doc["routes"].([]any), withPlacementConfirmed(route))
 		}

@@ -116,8 +116,8 @@ func (p *probe) checkObserved(counted map[*node]map[string]int) {
 		}
 	}
 	for n, byRoute := range counted {
-		if logged := n.log.count(p.id); logged != byRoute[p.id] {
-			p.report(p.rule, nil, "%s has logged %d requests of the route, and counted %d", n.Name, logged, byRoute[p.id])
+		if logged := n.log.count(p.routeName()); logged != byRoute[p.routeName()] {
+			p.report(p.rule, nil, "%s has logged %d requests of the route, and counted %d", n.Name, logged, byRoute[p.routeName()])
 		}
 	}
 }

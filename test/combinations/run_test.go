@@ -129,7 +129,7 @@ func (m *mesh) checkRecords(probes []*probe) {
 			counted[n] = n.counted(m.t)
 		}
 		for _, n := range m.nodes {
-			if slices.ContainsFunc(probes, func(p *probe) bool { return n.log.count(p.id) != counted[n][p.id] }) {
+			if slices.ContainsFunc(probes, func(p *probe) bool { return n.log.count(p.routeName()) != counted[n][p.routeName()] }) {
 				return fmt.Errorf("they differ at %s", n.Name)
 			}
 		}

@@ -1,0 +1,76 @@
+package admit_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+const teamsToken = `{jwt: {secret: "secret:a.key", issuer: "https://id.test", algorithms: HS256}}`
+
+func TestBothTheAreaAndTheRouteGuardARequest(t *testing.T) {
+	p := startPlatform(t, `
+teams:
+- name: a
+  uses: [upstream/api, upstream/side]
+  areas:
+  - {path_prefixes: /keyed, auth: {api_key: {}}, plans: pro}
+  - {path_prefixes: /office, allow: 10.0.0.0/8}
+  - {path_prefixes: /open}
+routes:
+- {name: a.keyed, team: a, match: {path: /keyed}, auth: `+teamsToken+`, upstream: api, error_pages: {upstream: side}}
+- {name: a.office, team: a, match: {path: /office}, auth: `+teamsToken+`, upstream: api}
+- {name: a.all, team: a, match: {path: /open}, gather: {name: part, path: /keyed, required: true}}`)
+	p.expect(403, "", "/office", p.token(nil))
+	p.expect(401, "", "/keyed", p.token(nil))
+	p.expect(401, "", "/keyed", "X-API-Key: key-acme")
+	p.expect(502, "", "/open", p.token(nil))
+	if got := p.received.String(); got != "" {
+		t.Errorf("the team's upstreams got rejected requests: %s", got)
+	}
+	p.expect(200, "/keyed", "/keyed", "X-API-Key: key-acme", p.token(nil))
+	p.expect(200, "/keyed", "/open", "X-API-Key: key-acme", p.token(nil))
+}
+
+func TestATeamsOwnIssuerIdentifiesNoTenant(t *testing.T) {
+	p := startPlatform(t, `
+tenants: {name: big, identify: {jwt_claim: {name: sub, value: ann}}}
+teams:
+- {name: a, areas: [{path_prefixes: /own, tenants: big}, {path_prefixes: /area, tenants: big, auth: `+teamsToken+`}]}
+routes:
+- {name: a.own, team: a, match: {path: /own}, auth: `+teamsToken+`, respond: {status: 200}}
+- {name: a.area, team: a, match: {path: /area}, respond: {status: 200}}`)
+	p.expect(200, "", "/area", p.token(nil))
+	if got := p.Get("/own", p.token(nil)); got.Status == 200 {
+		t.Error("the team's own token has made the client a tenant")
+	}
+}
+
+func TestATeamsIdentityHeaderIsWithheldOnlyOnItsRoutes(t *testing.T) {
+	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer service.Close()
+	p := startPlatform(t, fmt.Sprintf(`
+teams: {name: a, areas: {path_prefixes: /a}, uses: upstream/api, addresses: 127.0.0.1}
+routes:
+- {name: a.auth, team: a, match: {path: /a/auth}, auth: {forward: {url: %q, copy_headers: x-user}}, upstream: api}
+- {name: a.open, team: a, match: {path: /a/open}, upstream: api}
+- {name: site, upstream: api}`, service.URL))
+	p.expect(200, "for eve,", "/site", "X-User: eve")
+	p.expect(200, "for ,", "/a/open", "X-User: eve")
+}
+
+func TestAnAreaHasItsLoginAndMetadataWithoutAnyRoute(t *testing.T) {
+	p := startPlatform(t, `
+teams:
+- name: a
+  areas:
+  - {hosts: app.test, auth: {login: {issuer: "${PROVIDER}", client_id: a, client_secret: b, anyone: true}}}
+  - {hosts: api.test, auth: {jwt: {`+signed+`, audience: "https://api.test/mcp", resource_metadata: true}}}`)
+	p.expect(200, "https://id.test", metadataPath+"/mcp", "Host: api.test")
+	p.expect(404, "no_route", "/.meshgw/login", "Host: api.test")
+	if got := p.Get("/.meshgw/login", "Host: app.test"); strings.Contains(got.Body, "no_route") {
+		t.Errorf("the area has no login path: %s", got.Body)
+	}
+}
