@@ -15,7 +15,7 @@ type request = admincalls.Request
 // calls returns the table of admin calls.
 func (s *Server) calls(metrics prometheus.Gatherer) []admincalls.Call {
 	return withTeamParam(slices.Concat(
-		s.withTeamsStatus(s.statusCalls()),
+		s.statusCalls(),
 		s.routeCalls(),
 		s.trialCalls(),
 		s.nodeCalls(),

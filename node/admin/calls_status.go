@@ -11,12 +11,12 @@ import (
 func (s *Server) statusCalls() []admincalls.Call {
 	return admincalls.Group("Status", []admincalls.Call{
 		{
-			Pattern: "GET /v1/status", ID: "getStatus", Roles: admincalls.Readers,
+			Pattern: "GET /v1/status", ID: "getStatus", Roles: admincalls.Readers | admincalls.Teams,
 			Needs: datastate.Any,
 			About: "Get the status of this node. It includes the members, the version of the route table, the " +
-				"upstreams and the load.",
+				"upstreams and the load. A team gets only the members' versions and its own objects.",
 			Result: api.Status{},
-			Handle: admincalls.Show(s.node.Status),
+			Handle: func(r *request) (any, error) { return s.status(r), nil },
 		},
 		{
 			Pattern: "GET /v1/mesh", ID: "getMesh", Roles: admincalls.Readers,
@@ -26,11 +26,11 @@ func (s *Server) statusCalls() []admincalls.Call {
 			Handle: admincalls.Show(s.node.Mesh),
 		},
 		{
-			Pattern: "GET /v1/upstreams", ID: "listUpstreams", Roles: admincalls.Readers,
+			Pattern: "GET /v1/upstreams", ID: "listUpstreams", Roles: admincalls.Readers | admincalls.Teams,
 			Needs:  datastate.Any,
 			About:  "List the upstreams with the health of their endpoints.",
 			Result: []api.Upstream{},
-			Handle: admincalls.Show(func() []api.Upstream { return s.node.Status().Upstreams }),
+			Handle: func(r *request) (any, error) { return s.status(r).Upstreams, nil },
 		},
 		{
 			Pattern: "GET /v1/limits", ID: "listLimits", Roles: admincalls.Readers,
@@ -109,7 +109,7 @@ func (s *Server) statusCalls() []admincalls.Call {
 			Handle:   s.live,
 		},
 		{
-			Pattern: "GET /v1/caller", ID: "getCaller", Roles: admincalls.Readers,
+			Pattern: "GET /v1/caller", ID: "getCaller", Roles: admincalls.Readers | admincalls.Teams,
 			Needs:  datastate.Any,
 			About:  "Get the name and role of the caller.",
 			Result: api.Caller{},

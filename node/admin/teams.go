@@ -106,23 +106,6 @@ func (s *Server) declarations(r *request) (any, error) {
 	return sendRouteFile(doc, asJSON), err
 }
 
-// withTeamsStatus opens to teams those calls about the status that their commands need.
-func (s *Server) withTeamsStatus(calls []admincalls.Call) []admincalls.Call {
-	for i := range calls {
-		switch calls[i].ID {
-		case "getStatus":
-			calls[i].Handle = func(r *request) (any, error) { return s.status(r), nil }
-		case "listUpstreams":
-			calls[i].Handle = func(r *request) (any, error) { return s.status(r).Upstreams, nil }
-		case "getCaller":
-		default:
-			continue
-		}
-		calls[i].Roles |= admincalls.Teams
-	}
-	return calls
-}
-
 // status returns the node's status. A team gets only its own upstreams and problems, and the versions of the nodes.
 func (s *Server) status(r *request) api.Status {
 	all := s.node.Status()
