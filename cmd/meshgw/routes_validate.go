@@ -114,7 +114,8 @@ func validSummary(files int, spec *routetable.Spec) string {
 	return "valid: " + counted(files, "file") + " with " + strings.Join(parts, ", ")
 }
 
-// checkedInMesh is like checkedSpec, but has a node validate the files. An error means that the node has not judged them.
+// checkedInMesh is like checkedSpec, but has a node validate the files. An error means that the node has not judged
+// them.
 func checkedInMesh(
 	ctx context.Context, flags *clientFlags, sources []routefile.Source,
 ) (*routetable.Spec, routetable.Problems, error) {

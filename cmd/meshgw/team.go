@@ -64,7 +64,8 @@ func addTeamFlags(root *cobra.Command) {
 		if err != nil || len(rest) > 0 {
 			panic("there is no command " + path)
 		}
-		cmd.Flags().String("team", "", "act for the team `NAME`, and reach only its objects; a team's token does not need this")
+		cmd.Flags().String("team", "",
+			"act for the team `NAME`, and reach only its objects; a team's token does not need this")
 	}
 }
 

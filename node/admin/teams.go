@@ -9,8 +9,8 @@ import (
 	"github.com/meshgw/meshgw/internal/state/datastate"
 )
 
-// A caller acts for a team because of its role, or because it adds ?team=NAME. Either way, the handlers find the team in
-// Caller.Team, and only the calls with the roles admincalls.Teams are served.
+// A caller acts for a team because of its role, or because it adds ?team=NAME. Either way, the handlers find the team
+// in Caller.Team, and only the calls with the roles admincalls.Teams are served.
 
 // ownRoutes has the methods of Routes that a team gets in a form that reaches only its own objects.
 type ownRoutes interface {

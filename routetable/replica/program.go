@@ -81,8 +81,13 @@ func (s *state) checkOwners(e Edit) error {
 			})
 		case routetable.TeamOf(o) != "":
 			errs = append(errs, routetable.Problem{
-				Object:  id.String(),
-				Message: fmt.Sprintf("%s %s would belong to team %s: use another name", id.Kind, id.Name, routetable.TeamOf(o)),
+				Object: id.String(),
+				Message: fmt.Sprintf(
+					"%s %s would belong to team %s: use another name",
+					id.Kind,
+					id.Name,
+					routetable.TeamOf(o),
+				),
 			})
 		case old == nil || old.deleted() || old.source == e.Source:
 		case old.source == "" && e.Restricted == nil:

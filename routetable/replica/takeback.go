@@ -11,8 +11,8 @@ import (
 )
 
 // Rollback prepares an edit that restores the content of an earlier version as a new version. It leaves tenants
-// and the objects of programs and teams as they are. A version without a node is resolved as in Show. If the history no longer
-// has the changes that are to be reverted, the error wraps ErrTooOld.
+// and the objects of programs and teams as they are. A version without a node is resolved as in Show. If the history
+// no longer has the changes that are to be reverted, the error wraps ErrTooOld.
 func (s *Store) Rollback(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 	if err := by.checkNotes(); err != nil {
 		return nil, err
@@ -131,7 +131,8 @@ func (e *ChangedAgainError) Error() string {
 
 // Undo prepares an edit that reverts the changes of one version and keeps all other edits. A deleted object of a
 // program is restored as that program's object, and an adopted object loses its owner again. The edit is validated as in
-// Prepare. Of by, only the team, the author, the message, the time and the conditions are used. Tenants stay as they are.
+// Prepare. Of by, only the team, the author, the message, the time and the conditions are used. Tenants stay as
+// they are.
 func (s *Store) Undo(version crdt.Stamp, by Edit) (*PreparedEdit, error) {
 	st := s.currentState()
 	c, err := st.resolve(version)

@@ -299,8 +299,8 @@ func (s *state) withPrefix(team string) (all entries) {
 	return all
 }
 
-// checkTeamSizes returns an error for each team that p makes too large. After a merge, a team may exceed its bounds, and
-// can then still shrink.
+// checkTeamSizes returns an error for each team that p makes too large. After a merge, a team may exceed its bounds,
+// and can then still shrink.
 func (p *PreparedEdit) checkTeamSizes() (errs routetable.Problems) {
 	isChecked := map[string]bool{"": true}
 	for _, w := range p.changeset.writes {
