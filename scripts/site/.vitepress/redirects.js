@@ -12,6 +12,7 @@ export const redirects = {
   'overload.html': 'memory.html',
   'reference/admin-api-objects.html': apiPage,
   'reference/aggregation.html': 'aggregation.html#details',
+  'reference/authentication.html': 'authentication.html',
   'reference/controllers.html': 'controllers.html',
   'reference/data-states.html': 'recover.html#data-states',
   'reference/dns.html': 'dns.html#details',
