@@ -231,3 +231,13 @@ func TestALargeChangeIsAnnouncedOnlyByItsOwnNode(t *testing.T) {
 		}
 	}
 }
+
+// The sample has the files of the first release with prepaid credits. They must never be changed.
+func TestStoredCreditsAreRead(t *testing.T) {
+	t.Parallel()
+	path := t.TempDir()
+	if err := os.CopyFS(path, os.DirFS("testdata/credits")); err != nil {
+		t.Fatal(err)
+	}
+	openReplica(t, path).wantCredits(15000, 2000, 300)
+}
