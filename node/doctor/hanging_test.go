@@ -26,6 +26,7 @@ func TestTheDoctorAgreesWithTheGrid(t *testing.T) {
 		"all requests hang":      {served(0, 0, 23), "orders hangs in us: 23 requests are waiting"},
 		"a few requests hang":    {served(1000, 0, 23), ""},
 		"errors have just begun": {served(100, 20, 0), "20 requests failed"},
+		"just above the share":   {served(200, 11, 0), "11 requests failed"},
 		"a few errors":           {served(1000, 10, 0), ""},
 	} {
 		r := well()

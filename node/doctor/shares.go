@@ -52,11 +52,17 @@ func (s *routeShares) FailureRate() float64 {
 	return rate
 }
 
-// failingNow returns the latest requests of the regions in which a high share of them has failed. Among hundreds of
-// routes, some reach that share by chance in ten seconds, so it must be exceeded by three standard deviations.
+// failingNow returns the latest requests of the regions in which a high share of them has failed, as in the
+// grid. A route that always fails a few percent reaches that share by chance in ten seconds, so its failures must also
+// be three standard deviations above twice its usual share, or above trend.MinShare if that is lower.
 func (s *routeShares) failingNow() (sum trend.Tally) {
+	var before trend.Tally // the four minutes before the last minute
+	for kind := range before {
+		before[kind] = s.Period[kind] - min(s.Period[kind], s.Minute[kind])
+	}
+	toleratedShare := min(trend.MinShare, 2*before.Share(trend.Failed))
 	for _, region := range s.latest {
-		tolerated := trend.MinShare * float64(region.Latest[trend.All])
+		tolerated := toleratedShare * float64(region.Latest[trend.All])
 		if region.Latest.IsFailing() && float64(region.Latest[trend.Failed]) >= tolerated+3*math.Sqrt(tolerated) {
 			sum.Add(region.Latest)
 		}
