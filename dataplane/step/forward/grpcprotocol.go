@@ -21,13 +21,14 @@ func isGRPCOverHTTP1(x *exchange.Exchange) bool {
 }
 
 // refusesGRPCOverHTTP1 reports whether the response is one that gRPC servers, or the web servers on their port, send to
-// a call over HTTP/1.1. Statuses that mean something to a gRPC client, such as 401 and 503, are relayed.
+// a call over HTTP/1.1. Statuses that mean something to a gRPC client, such as 401 and 503, are relayed. So is
+// 404, which means UNIMPLEMENTED: clients then try another method, or do without health checks.
 func refusesGRPCOverHTTP1(x *exchange.Exchange) bool {
 	if !isGRPCOverHTTP1(x) {
 		return false
 	}
 	switch x.Attempt.Response.Status {
-	case http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed,
+	case http.StatusBadRequest, http.StatusMethodNotAllowed,
 		http.StatusUnsupportedMediaType, http.StatusUpgradeRequired, http.StatusHTTPVersionNotSupported:
 		return exchange.GRPCStatusIn(x.Attempt.Response.Fields) == grpc.Unset
 	}
