@@ -287,6 +287,26 @@ func printTenant(w io.Writer, tenant api.Tenant) error {
 		printf(w, "regions: %s\n", strings.Join(tenant.Regions, ","))
 	}
 	printPending(w, tenant.Pending)
+	if err := printTenantKeys(w, tenant); err != nil {
+		return err
+	}
+	return printRevokedKeys(w, tenant.RevokedKeys)
+}
+
+func printRevokedKeys(w io.Writer, keys []api.RevokedTenantKey) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	printf(w, "\n")
+	t := newTable(w)
+	printf(t, "REVOKED KEY\tREVOKED\n")
+	for _, key := range keys {
+		printf(t, "%s\t%s\n", key.Name, key.Revoked.Format(time.RFC3339))
+	}
+	return t.Flush()
+}
+
+func printTenantKeys(w io.Writer, tenant api.Tenant) error {
 	if len(tenant.Keys) == 0 {
 		return nil
 	}
