@@ -5,7 +5,6 @@ package e2e
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -58,22 +57,22 @@ func pageInSevenTabs(t *testing.T, browser context.Context) {
 	}
 }
 
-// droppingLink forwards connections to an address. After a call of drop, those that are open pass no more data, and
-// neither side learns of that. drop returns once data has been lost.
-func droppingLink(t *testing.T, to string) (address string, drop func()) {
+// droppingLink forwards connections to an address. After setDown(true) no connection passes data, and neither side
+// learns of that. After setDown(false) new connections work, but the old ones stay dead.
+func droppingLink(t *testing.T, to string) (address string, setDown func(bool)) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = ln.Close() })
-	var drops, lost atomic.Int64
-	pass := func(dst, src net.Conn, dropsBefore int64) {
+	var changes atomic.Int64
+	var isDown atomic.Bool
+	pass := func(dst, src net.Conn, changesBefore int64) {
 		buffer := make([]byte, 32<<10)
 		for {
 			n, err := src.Read(buffer)
-			if drops.Load() != dropsBefore {
-				lost.Add(int64(n))
+			if isDown.Load() || changes.Load() != changesBefore {
 				_, _ = io.Copy(io.Discard, src)
 				_ = src.Close()
 				return
@@ -95,25 +94,20 @@ func droppingLink(t *testing.T, to string) (address string, drop func()) {
 				_ = client.Close()
 				continue
 			}
-			go pass(node, client, drops.Load())
-			go pass(client, node, drops.Load())
+			go pass(node, client, changes.Load())
+			go pass(client, node, changes.Load())
 		}
 	}()
-	return ln.Addr().String(), func() {
-		drops.Add(1)
-		eventually(t, "a call is lost", func() error {
-			if lost.Load() == 0 {
-				return errors.New("no dropped connection was used")
-			}
-			return nil
-		})
+	return ln.Addr().String(), func(down bool) {
+		changes.Add(1)
+		isDown.Store(down)
 	}
 }
 
 func pageAfterADroppedConnection(t *testing.T, browser context.Context) {
 	t.Helper()
 	n := &pageNode{name: "n", nodes: 3, routes: 30}
-	address, drop := droppingLink(t, "127.0.0.1:"+servePage(t, n, ""))
+	address, setDown := droppingLink(t, "127.0.0.1:"+servePage(t, n, ""))
 	p := openTab(browser, t, "http://"+address+"/#limits", 1440, 500)
 	const isInView = `(({ top }) => top >= 0 && top < 200)(document.querySelector("#limits").getBoundingClientRect())`
 	p.shows("#hour-more", "without")
@@ -123,8 +117,12 @@ func pageAfterADroppedConnection(t *testing.T, browser context.Context) {
 	p.shows("#hour-more", "without")
 	p.holds(isInView)
 
-	drop()
+	// The link stays down until the notice shows, because the page may replace a dead connection before it is due.
+	p.shows("#connection", "live")
+	setDown(true)
+	p.shows("#stale", "The figures on this page are from that time")
 	n.round.Store(776)
+	setDown(false)
 	p.shows("#routes-body", "777")
 	p.shows("#connection", "live")
 }
