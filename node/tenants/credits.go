@@ -110,7 +110,7 @@ func (d *draft) deleteTotals(totals []total) {
 
 // checkCanHaveCredits returns an error if a tenant cannot get credits for some limits.
 func (d *draft) checkCanHaveCredits(name string, ids []uint64, limits ...string) error {
-	if err := d.checkUpgraded("a tenant's credits"); err != nil {
+	if err := d.checkUpgraded("a tenant with credits"); err != nil {
 		return err
 	}
 	stored := d.creditsOf(name, ids)
