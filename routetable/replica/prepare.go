@@ -42,25 +42,27 @@ func (s *state) check(e Edit, named namedObjects) (warnings routetable.Problems,
 	}
 	var errs routetable.Problems
 	var before map[string]bool
-	isExcused := s.excusedBy(e, named)
+	lenient := s.leniencyOf(e, named)
 	for _, p := range routetable.ValidatePart(e.Spec, merged) { // all other objects were validated before
-		isWritten := p.Object == "" || named.written[routetable.ParseID(p.Object)]
+		id := routetable.ParseID(p.Object)
+		isWritten := p.Object == "" || named.written[id]
 		if !isWritten {
 			p.Path = "" // the index is not one in the user's file
 		}
+		team := teamOfSource(s.sourceOf(id))
+		isAsStored := team != "" && p.CrossObject() && (!isWritten || lenient.isSame[id])
 		switch {
 		case p.Severity == routetable.Warning:
 			warnings = append(warnings, p)
-		case p.CrossObject() && isExcused(routetable.ParseID(p.Object)):
-		case isWritten:
+		case isAsStored && lenient.mayBreak[team]:
+		case isWritten && !isAsStored:
 			errs = append(errs, p)
 		default:
 			if before == nil {
 				before = s.existingErrors()
 			}
 			// The message may suggest a name that this edit adds, so any earlier error of another owner's object counts.
-			isOfOthers := teamOfSource(s.sourceOf(routetable.ParseID(p.Object))) != e.Team
-			if !before[p.Object+p.Message] && (!isOfOthers || !before[p.Object]) {
+			if !before[p.Object+p.Message] && (team == e.Team || !before[p.Object]) {
 				errs = append(errs, p)
 			}
 		}
@@ -147,7 +149,11 @@ func (s *state) writes(e Edit, named namedObjects) ([]write, error) {
 		}
 		writes = s.appendWrite(writes, id, data, s.ownerAfter(e, o))
 	}
-	for _, old := range s.entries {
+	deletable := s.entries
+	if e.Team != "" {
+		deletable = s.withPrefix(e.Team)
+	}
+	for _, old := range deletable {
 		if named.deletes(e, old) {
 			owner := ""
 			if isProgram(old.source) {

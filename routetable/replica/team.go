@@ -255,27 +255,49 @@ func (s *state) affectedBy(team string) func(*entry) bool {
 	return func(e *entry) bool { return e.Kind != routetable.KindRoute || isUser[teamOfSource(e.source)] }
 }
 
-// excusedBy returns a function that reports whether e may leave an object with errors. Operators can narrow or remove a
-// team at any time, and can apply an export that has such a team's objects. These objects are then not served.
-func (s *state) excusedBy(e Edit, named namedObjects) func(routetable.ID) bool {
+// leniency says which errors between objects an operator's edit may leave in the objects of teams. These objects are
+// then not served.
+type leniency struct {
+	// isSame has the declarations and the objects of teams that the edit writes as they are stored, as an export does.
+	// They may keep the errors that they have.
+	isSame map[routetable.ID]bool
+	// mayBreak has the teams whose stored objects may get new errors, so that operators can narrow or remove a team at
+	// any time. It lacks the teams that may still use an object which the edit deletes.
+	mayBreak map[string]bool
+}
+
+func (s *state) leniencyOf(e Edit, named namedObjects) (l leniency) {
 	if e.Team != "" {
-		return func(routetable.ID) bool { return false }
+		return l
 	}
-	changesTeams := slices.ContainsFunc(s.entries.ofKind(routetable.KindTeam), func(old *entry) bool {
-		return named.deletes(e, old)
-	})
-	isSame := map[routetable.ID]bool{}
+	l.isSame = map[routetable.ID]bool{}
+	changesTeams := false
 	all := e.Spec.Objects()
 	for o := range all.All {
 		if id := o.ID(); id.Kind == routetable.KindTeam || routetable.TeamOf(o) != "" {
 			data, err := routetable.StoredJSON(o)
-			isSame[id] = err == nil && bytes.Equal(data, s.dataOf(id))
-			changesTeams = changesTeams || (id.Kind == routetable.KindTeam && !isSame[id])
+			l.isSame[id] = err == nil && bytes.Equal(data, s.dataOf(id))
+			changesTeams = changesTeams || (id.Kind == routetable.KindTeam && !l.isSame[id])
 		}
 	}
-	return func(id routetable.ID) bool {
-		return teamOfSource(s.sourceOf(id)) != "" && (isSame[id] || (changesTeams && !named.written[id]))
+	isDeleted := func(object string) bool {
+		old := s.entries.get(routetable.ParseID(object))
+		return old != nil && named.deletes(e, old)
 	}
+	l.mayBreak = map[string]bool{}
+	for _, old := range s.entries.ofKind(routetable.KindTeam) {
+		isRemoved := named.deletes(e, old)
+		changesTeams = changesTeams || isRemoved
+		team, isDeclared := old.object.(*routetable.Team)
+		l.mayBreak[old.Name] = isRemoved || !isDeclared || !slices.ContainsFunc(team.Uses, isDeleted)
+	}
+	for _, team := range all.Teams {
+		l.mayBreak[team.Name] = !slices.ContainsFunc(team.Uses, isDeleted)
+	}
+	if !changesTeams {
+		l.mayBreak = nil
+	}
+	return l
 }
 
 // teamSize is the number and the size of a team's objects.

@@ -87,6 +87,61 @@ func TestATeamHasBounds(t *testing.T) {
 	apply(t, s, editOfTeam("big", 1000, ""))
 }
 
+func TestOperatorsBreakATeamsRouteOnlyByChangingWhatTheTeamMayDo(t *testing.T) {
+	const refused, accepted = true, false
+	withoutUpstream := func(all *routetable.Spec) { all.Upstreams = nil }
+	for name, c := range map[string]struct {
+		edit      func(*routetable.Spec)
+		isRefused bool
+	}{
+		"delete an upstream in use": {withoutUpstream, refused},
+		"delete it and declare another team": {func(all *routetable.Spec) {
+			withoutUpstream(all)
+			all.Add(&routetable.Team{Name: "other"})
+		}, refused},
+		"delete it with its grant": {func(all *routetable.Spec) {
+			withoutUpstream(all)
+			all.Teams[0].Uses = nil
+		}, accepted},
+		"move the area": {func(all *routetable.Spec) {
+			all.Teams[0].Areas[0].PathPrefixes = []string{"/x"}
+		}, accepted},
+		"remove the team": {func(all *routetable.Spec) { all.Teams = nil }, accepted},
+	} {
+		for _, hasTeamsRoutes := range []bool{true, false} {
+			s := withTeams(t, "orders")
+			platform := s.Spec()
+			platform.Teams[0].Uses = []string{"upstream/users"}
+			endpoints := []routetable.Endpoint{{URL: "http://192.0.2.1"}}
+			platform.Add(&routetable.Upstream{Name: "users", Endpoints: endpoints})
+			apply(t, s, replica.Edit{Spec: platform})
+			own := editOfTeam("orders", 1, "")
+			own.Spec.Routes[0].Respond = nil
+			own.Spec.Routes[0].Upstream = "users"
+			apply(t, s, own)
+
+			all := s.Spec()
+			if !hasTeamsRoutes {
+				all.Routes = nil
+			}
+			c.edit(all)
+			p, err := s.Prepare(replica.Edit{Spec: all, Prune: true})
+			if (err != nil) != c.isRefused {
+				t.Errorf("%s, with the team's routes: %t: got the error %v", name, hasTeamsRoutes, err)
+			}
+			if err != nil {
+				continue
+			}
+			if err := s.Commit(p); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := s.Prepare(replica.Edit{Spec: s.Spec(), Prune: true}); err != nil {
+				t.Errorf("%s: the export with the broken route: %v", name, err)
+			}
+		}
+	}
+}
+
 // BenchmarkOneTeamsApply changes one of a team's 25 routes, and encodes the snapshot that a node would save.
 func BenchmarkOneTeamsApply(b *testing.B) {
 	for _, n := range []int{5, 200} {
