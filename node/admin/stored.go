@@ -14,7 +14,8 @@ type StoredTokens interface {
 	// Recognizes reports whether text has the form of such a token, whether or not the token is valid.
 	Recognizes(text string) bool
 	// Identify returns the caller with a token. The caller's name has no address. Identify may block for a few seconds.
-	Identify(token string) (api.Caller, *api.Problem)
+	// team is the team for which the caller asks to act, and may be empty.
+	Identify(token, team string) (api.Caller, *api.Problem)
 }
 
 // WithStoredTokens has the server accept these tokens too. They do not change what a request without a token gets. It
@@ -36,6 +37,6 @@ func (a *access) findStored(r *http.Request, header string) (Token, *api.Problem
 		const format = "only the tokens file and admin.token work now: %v"
 		return Token{}, api.NewProblem(http.StatusServiceUnavailable, format, err)
 	}
-	who, p := a.stored.Identify(strings.TrimSpace(given))
+	who, p := a.stored.Identify(strings.TrimSpace(given), r.URL.Query().Get("team"))
 	return Token{Name: who.Name, Role: who.Role, id: who.TokenID}, p
 }

@@ -18,10 +18,10 @@ func (*Store) Recognizes(text string) bool {
 }
 
 // Identify returns the caller with a bearer token. The caller's name has no address yet. Identify may wait a few seconds
-// for the keys of an issuer.
-func (s *Store) Identify(bearer string) (api.Caller, *api.Problem) {
+// for the keys of an issuer. team is the team for which the caller asks to act, and may be empty.
+func (s *Store) Identify(bearer, team string) (api.Caller, *api.Problem) {
 	if !strings.HasPrefix(bearer, api.AdminTokenPrefix) {
-		return s.signIn(bearer)
+		return s.signIn(bearer, team)
 	}
 	// The lookup needs no constant time, because a caller cannot choose the hash of a token that it does not know.
 	t, ok := s.find(keyOf(bearer))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/internal/admincalls"
 	"github.com/meshgw/meshgw/internal/auth"
 	"github.com/meshgw/meshgw/internal/text/printable"
 	"github.com/meshgw/meshgw/node/keystore"
@@ -34,15 +35,15 @@ var (
 )
 
 // signIn returns the caller with a JWT.
-func (s *Store) signIn(jwt string) (api.Caller, *api.Problem) {
+func (s *Store) signIn(jwt, team string) (api.Caller, *api.Problem) {
 	claims, ok := claimsOf(jwt)
 	if !ok {
 		return api.Caller{}, unauthorized("the token is neither a stored token nor a well-formed JWT")
 	}
 	attempt := signIn{keys: s.cfg.Keys, jwt: []byte(jwt), claims: claims, verified: verifiedTokens{}}
-	rule, err := attempt.match(s.rulesFor(claims), s.cfg.Now())
+	rule, err := attempt.match(s.rulesFor(claims, team), s.cfg.Now())
 	if err != nil && attempt.reloadKeys() {
-		rule, err = attempt.match(s.rulesFor(claims), s.cfg.Now()) // a rule may have ended during the wait
+		rule, err = attempt.match(s.rulesFor(claims, team), s.cfg.Now()) // a rule may have ended during the wait
 	}
 	if err != nil {
 		return api.Caller{}, explain(err, claims)
@@ -63,14 +64,19 @@ func claimsOf(jwt string) (claims map[string][]string, ok bool) {
 	return claims, err == nil
 }
 
-// rulesFor returns the active rules for the issuer that a JWT names, beginning with the strongest role.
-func (s *Store) rulesFor(claims map[string][]string) []token {
+// rulesFor returns the active rules for the issuer that a JWT names, beginning with the strongest role. If team is not
+// empty, the rules of other teams come last, so that a member of several teams can act for each of them.
+func (s *Store) rulesFor(claims map[string][]string, team string) []token {
 	rules := slices.DeleteFunc(s.activeRules(s.cfg.Now()), func(rule token) bool {
 		return !slices.Contains(claims["iss"], rule.Trust.Issuer) || !slices.Contains(ruleRoles, listedAs(rule.Role))
 	})
-	slices.SortStableFunc(rules, func(a, b token) int {
-		return cmp.Compare(slices.Index(ruleRoles, listedAs(a.Role)), slices.Index(ruleRoles, listedAs(b.Role)))
-	})
+	rank := func(rule token) int {
+		if of, _ := admincalls.TeamOfRole(rule.Role); team != "" && of != "" && of != team {
+			return len(ruleRoles)
+		}
+		return slices.Index(ruleRoles, listedAs(rule.Role))
+	}
+	slices.SortStableFunc(rules, func(a, b token) int { return cmp.Compare(rank(a), rank(b)) })
 	return rules
 }
 

@@ -92,6 +92,24 @@ func TestTheStrongestActiveRuleCountsAndARepeatedRuleChangesNothing(t *testing.T
 	r.answers("without rules", token, http.StatusUnauthorized)
 }
 
+func TestAMemberOfSeveralTeamsActsForTheTeamThatItNames(t *testing.T) {
+	r, issuer := newReplica(t), oidctest.StartIssuer(t)
+	roles := map[string]string{"orders": "team:orders", "billing": "team:billing", "search": "team-read:search"}
+	for team, role := range roles {
+		r.trust(team, role, issuer, required{"groups": {team}})
+	}
+	r.trust("users", "team:users", issuer, required{"groups": {"users"}})
+	token := issuer.Sign(claims{"sub": "ann", "groups": []string{"orders", "billing", "search"}})
+	for team, want := range roles {
+		if who, p := r.Identify(token, team); p != nil || who.Role != want {
+			t.Errorf("for team %s: got %+v and %v, want the role %s", team, who, p, want)
+		}
+	}
+	if who, _ := r.Identify(token, "users"); who.Role == "team:users" {
+		t.Error("the caller got the role of a team that it only named")
+	}
+}
+
 func TestANewKeyIsFetchedAndKnownKeysOutlastAnOutageAndARouteChange(t *testing.T) {
 	t.Parallel()
 	r, issuer := newReplica(t), oidctest.StartIssuer(t)

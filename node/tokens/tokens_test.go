@@ -98,7 +98,7 @@ func (r *replica) merge(snapshot []byte) {
 // answers checks the status that a token gets, and returns the caller or the reason.
 func (r *replica) answers(what, token string, want int) (api.Caller, string) {
 	r.t.Helper()
-	who, p := r.Identify(token)
+	who, p := r.Identify(token, "")
 	if p == nil {
 		p = &api.Problem{Status: http.StatusOK}
 	}
