@@ -87,7 +87,7 @@ func documentCommand(
 		if routetable.HasHidden(doc) {
 			printf(
 				cmd.ErrOrStderr(),
-				"warning: values that may be secret are hidden, because your token has the role read. Applying this file to the same mesh keeps the real values, but another mesh cannot restore them\n",
+				"warning: values that may be secret are hidden, because your token only reads. Applying this file to the same mesh keeps the real values, but another mesh cannot restore them\n",
 			)
 		}
 		_, err = printable.Writer{Out: cmd.OutOrStdout(), YAML: output.value != "json"}.Write(doc)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -120,7 +121,7 @@ func printExplanations(w io.Writer, all api.MeshExplanation) error {
 
 func printExplanation(w io.Writer, e api.Explanation, nodes []string) {
 	if e.Route == "" {
-		printf(w, "no route matches\n")
+		printf(w, "%s\n", cmp.Or(e.Why, "no route matches"))
 	} else {
 		printf(w, "route %s matches: %s\n", e.Route, e.Why)
 	}
