@@ -32,6 +32,7 @@ func compileLimit(l *Limit) *CompiledLimit {
 	r.Blocked = l.Rate != nil && r.N == 0
 	for _, text := range l.Key {
 		if part, ok := keyPart(text); ok && text != "none" {
+			part.IsTeamsClaim = part.Kind == KeyClaim && l.Team != ""
 			r.Key = append(r.Key, part)
 		}
 	}

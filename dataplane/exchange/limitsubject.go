@@ -54,13 +54,22 @@ func (x *Exchange) appendKeyPart(dst []byte, part routetable.KeyPart) []byte {
 	case routetable.KeyRoute:
 		dst = append(dst, x.Route.Name...)
 	case routetable.KeyClaim:
-		values := x.Claim(part.Claim)
+		values := x.countedClaim(part)
 		dst = binary.AppendUvarint(dst, uint64(len(values)))
 		for _, value := range values {
 			dst = append(binary.AppendUvarint(dst, uint64(len(value))), value...)
 		}
 	}
 	return dst
+}
+
+// countedClaim returns the values by which a limit counts a claim. The operators' limits count the user whom the area
+// has identified, whatever a team's own issuer says afterwards.
+func (x *Exchange) countedClaim(part routetable.KeyPart) []string {
+	if x.AreaClaims != nil && !part.IsTeamsClaim {
+		return x.AreaClaims.Claim(part.Claim)
+	}
+	return x.Claim(part.Claim)
 }
 
 // countedHeader returns the value by which a limit counts a header. An API key in the query counts as its header, or
@@ -166,7 +175,7 @@ func (x *Exchange) LimitSubjectName(key []routetable.KeyPart) string {
 			b = append(append(b, "route="...), x.Route.Name...)
 		case routetable.KeyClaim:
 			b = append(append(append(b, "claim:"...), part.Claim...), '=')
-			b = strconv.AppendQuoteToASCII(b, strings.Join(x.Claim(part.Claim), ","))
+			b = strconv.AppendQuoteToASCII(b, strings.Join(x.countedClaim(part), ","))
 		}
 	}
 	return string(b)

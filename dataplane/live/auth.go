@@ -22,6 +22,7 @@ type Auth struct {
 	NeedsAll         bool            // all of them must
 	AsksService      bool            // one of them is forward
 	CopiedHeaders    []string        // headers that only auth services may set
+	TenantHeaders    []string        // CopiedHeaders without those of a team's own methods, which identify no tenant
 	WithheldHeaders  []string        // CopiedHeaders, and those that the auth of other routes sets for the same upstreams
 	MissingChallenge []message.Field // challenges if there are no credentials
 	InvalidChallenge []message.Field // challenges if the credentials are wrong
@@ -77,6 +78,9 @@ func (b *AuthBuilder) build(r *routetable.CompiledRoute, p *Table) (*Auth, error
 		if m.Forward != nil {
 			a.AsksService = true
 			a.CopiedHeaders = append(a.CopiedHeaders, m.Forward.CopyHeaders...)
+		}
+		if !r.IsTeamsMethod(m.Auth) { // a team's methods come last
+			a.TenantHeaders = a.CopiedHeaders
 		}
 	}
 	a.WithheldHeaders = p.withheldHeaders(r, a.CopiedHeaders)

@@ -90,6 +90,9 @@ func (an *Authentication) checkMethods(x *exchange.Exchange, access *Access) (ad
 	for i := range a.Methods {
 		earlier := len(x.AuthUpstreamFields)
 		tenant := x.Tenant
+		if i > 0 && x.Route.IsTeamsMethod(a.Methods[i].Auth) && !x.Route.IsTeamsMethod(a.Methods[i-1].Auth) {
+			x.AreaClaims = x.Claims
+		}
 		r := an.check(x, &a.Methods[i], access)
 		if x.Tenant != tenant {
 			keepInRegions(x, x.Tenant) // a later method may replace the tenant

@@ -77,7 +77,9 @@ func (an *Authentication) followAuthResponse(
 		return denied("The auth service rejected the request.") // its own status would look like a success
 	case said.Status/100 == 2:
 		copyAuthHeaders(x, m.Forward, said.Fields)
-		tenantFromAuthService(x)
+		if !x.Route.IsTeamsMethod(m.Auth) { // a team's own service could otherwise act as any tenant
+			tenantFromAuthService(x)
+		}
 		an.tenantFromCert(x)
 		return nil
 	case said.Status == 401:

@@ -4,8 +4,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/meshgw/meshgw/dataplane"
+	"github.com/meshgw/meshgw/quota"
 )
 
 const teamsToken = `{jwt: {secret: "secret:a.key", issuer: "https://id.test", algorithms: HS256}}`
@@ -73,4 +77,49 @@ teams:
 	if got := p.Get("/.meshgw/login", "Host: app.test"); strings.Contains(got.Body, "no_route") {
 		t.Errorf("the area has no login path: %s", got.Body)
 	}
+}
+
+func TestATeamsOwnAuthServiceIdentifiesNoTenant(t *testing.T) {
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("x-org", "big")
+	}))
+	defer service.Close()
+	p := startPlatform(t, fmt.Sprintf(`
+tenants: {name: big, identify: {header: x-org, value: big}}
+teams:
+- name: a
+  addresses: 127.0.0.1
+  areas:
+  - {path_prefixes: /own, tenants: big}
+  - {path_prefixes: /area, tenants: big, auth: &auth {forward: {url: %q, copy_headers: x-org}}}
+routes:
+- {name: a.own, team: a, match: {path: /own}, auth: *auth, respond: {status: 200}}
+- {name: a.area, team: a, match: {path: /area}, respond: {status: 200}}`, service.URL),
+		func(_ *platform, cfg *dataplane.Config) {
+			cfg.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+		})
+	p.expect(200, "", "/area")
+	p.expect(200, "", "/own", "X-Org: big")
+	if got := p.Get("/own"); got.Status == 200 {
+		t.Error("the team's own auth service has made the client a tenant")
+	}
+}
+
+func TestAnAreasLimitCountsTheUserOfTheArea(t *testing.T) {
+	p := startPlatform(t, `
+limits:
+- {name: per-user, key: "claim:sub", rate: 2/h, scope: node}
+- {name: a.per-token, team: a, key: "claim:sub", rate: 1/h, scope: node}
+teams:
+- name: a
+  areas: {limits: per-user, auth: {login: {issuer: "${PROVIDER}", client_id: site, anyone: true}}}
+routes:
+- {name: a.all, team: a, auth: `+teamsToken+`, limits: a.per-token, respond: {status: 200}}`,
+		func(_ *platform, cfg *dataplane.Config) {
+			cfg.Limiter = &limiter{engine: quota.New(0, quota.Config{Self: 1, Incarnation: 1})}
+		})
+	cookie, _ := p.logIn("/")
+	p.expect(200, "", "/", cookie, p.token(claims{"sub": "one"}))
+	p.expect(200, "", "/", cookie, p.token(claims{"sub": "two"}))
+	p.expect(429, "", "/", cookie, p.token(claims{"sub": "three"}))
 }

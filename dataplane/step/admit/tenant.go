@@ -29,7 +29,7 @@ func tenantFromHeader(x *exchange.Exchange) {
 		return
 	}
 	t := tenantsOf(x).ByHeader(func(name string) ([]byte, bool) {
-		if slices.Contains(x.Route.Auth.CopiedHeaders, name) {
+		if slices.Contains(x.Route.Auth.TenantHeaders, name) {
 			return nil, false
 		}
 		return x.Header(name)
