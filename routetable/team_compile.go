@@ -3,6 +3,7 @@ package routetable
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/meshgw/meshgw/internal/sched/yield"
 )
@@ -50,6 +51,14 @@ func (t *Table) AreaRoutes() []*CompiledRoute {
 		return nil
 	}
 	return t.teams.declared[:len(t.teams.areas)]
+}
+
+// ObjectID returns the object that r is made from. For the route of an area, that is the team's declaration.
+func (r *CompiledRoute) ObjectID() ID {
+	if name, isArea := strings.CutPrefix(r.Name, KindTeam+"/"); isArea {
+		return ID{KindTeam, name}
+	}
+	return r.Spec.ID()
 }
 
 // Written returns the route as it is stored. It differs from Spec only for a team's route.

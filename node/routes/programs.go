@@ -17,13 +17,13 @@ func (r *Routes) restriction() *replica.Restriction {
 // The file may be secret:NAME.
 func (r *Routes) GuardedBy(file, program string) (id routetable.ID, found bool) {
 	table := r.store.Table()
-	for _, rule := range table.CompiledRoutes() {
+	for _, rule := range slices.Concat(table.AreaRoutes(), table.CompiledRoutes()) {
 		for _, a := range rule.Auth {
 			hasUsers := a.Basic != nil && a.Basic.File == file
 			hasKeys := a.JWT != nil && (a.JWT.JWKS == file || a.JWT.Secret == file)
 			isGuarded := hasUsers || hasKeys || a.ProviderCA() == file
-			if isGuarded && r.store.ProgramOf(rule.Spec.ID()) != program {
-				return rule.Spec.ID(), true
+			if isGuarded && r.store.ProgramOf(rule.ObjectID()) != program {
+				return rule.ObjectID(), true
 			}
 		}
 	}

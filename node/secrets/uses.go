@@ -114,18 +114,18 @@ func usesIn(t *routetable.Table) map[string][]use {
 			add(s.Spec.ID(), need{content: upstreamCredential, path: c.Secret, upstream: s})
 		}
 	}
-	for _, rule := range t.CompiledRoutes() {
+	for _, rule := range slices.Concat(t.AreaRoutes(), t.CompiledRoutes()) {
 		for _, a := range rule.Auth {
 			if a.Basic != nil {
-				add(rule.Spec.ID(), need{content: passwords, path: a.Basic.File})
+				add(rule.ObjectID(), need{content: passwords, path: a.Basic.File})
 			}
 			if secret := a.ClientSecret(); secret != "" {
-				add(rule.Spec.ID(), need{content: clientSecret, path: secret})
+				add(rule.ObjectID(), need{content: clientSecret, path: secret})
 			}
-			add(rule.Spec.ID(), need{content: authorities, path: a.ProviderCA()})
+			add(rule.ObjectID(), need{content: authorities, path: a.ProviderCA()})
 			if a.JWT != nil {
-				add(rule.Spec.ID(), need{content: keySet, path: a.JWT.JWKS})
-				add(rule.Spec.ID(), need{content: sharedSecret, path: a.JWT.Secret})
+				add(rule.ObjectID(), need{content: keySet, path: a.JWT.JWKS})
+				add(rule.ObjectID(), need{content: sharedSecret, path: a.JWT.Secret})
 			}
 		}
 	}
