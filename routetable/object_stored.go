@@ -76,3 +76,27 @@ func RefusingRoute(data []byte) (*Route, error) {
 	}
 	return r, nil
 }
+
+// BareTeam returns a declaration that stands in for one that this release cannot serve, of which data is the JSON. It
+// has only the hosts and paths of the areas, whose requests would otherwise fall to a wider route. The areas lack their
+// guards, so the caller must replace each route of the team with a RefusingRoute.
+func BareTeam(data []byte) (*Team, error) {
+	var known struct {
+		Name  string `json:"name"`
+		Areas []struct {
+			Hosts        []string `json:"hosts"`
+			PathPrefixes []string `json:"path_prefixes"`
+		} `json:"areas"`
+	}
+	if err := json.Unmarshal(data, &known); err != nil {
+		return nil, err
+	}
+	t := &Team{Name: known.Name}
+	for _, area := range known.Areas {
+		t.Areas = append(t.Areas, Area{Hosts: area.Hosts, PathPrefixes: area.PathPrefixes})
+	}
+	if problems := ValidateObject(t).Errors(); len(problems) > 0 {
+		return nil, problems
+	}
+	return t, nil
+}

@@ -22,7 +22,8 @@ type entry struct {
 	fault  string            // why the object is not served; empty if it is
 
 	refusing  *routetable.Route // served instead of a route with a fault
-	isUnclear bool              // the route has a fault, and this version does not know which requests it is for
+	bare      *routetable.Team  // served instead of a team's declaration with a fault
+	isUnclear bool              // the object has a fault, and this version does not know which requests it is for
 	sum       [sha256.Size]byte
 }
 
@@ -73,6 +74,13 @@ func (e *entry) decode(objects *objectReader) {
 		e.isUnclear = err != nil
 		if err == nil && e.refusing.Name != e.Name {
 			e.refusing = nil // it is damaged
+		}
+	}
+	if e.fault != "" && e.Kind == routetable.KindTeam {
+		e.bare, err = routetable.BareTeam(e.data)
+		e.isUnclear = err != nil
+		if err == nil && e.bare.Name != e.Name {
+			e.bare = nil // it is damaged
 		}
 	}
 }

@@ -26,6 +26,10 @@ func forgedAfter(t *testing.T, version uint64, name string, size int) []byte {
 }
 
 func forge(version, after uint64, name, object string) []byte {
+	return forgeKind(version, after, "route", name, object)
+}
+
+func forgeKind(version, after uint64, kind, name, object string) []byte {
 	field := func(num protowire.Number, parts ...[]byte) []byte {
 		var body []byte
 		for _, p := range parts {
@@ -42,7 +46,7 @@ func forge(version, after uint64, name, object string) []byte {
 		seen = field(2, number(1, after), field(2, []byte("nobody")))
 	}
 	entry := field(1,
-		field(1, []byte("route")), field(2, []byte(name)), field(3, stamp...),
+		field(1, []byte(kind)), field(2, []byte(name)), field(3, stamp...),
 		field(6, []byte(object)), field(99, []byte("hologram")))
 	return append(number(1, 1), field(2, field(1, stamp...), seen, field(7, entry))...)
 }

@@ -217,8 +217,22 @@ func (s *state) servable() (all routetable.Objects) {
 	all.ProgramOf = s.programOf
 	all.Routes = make([]*routetable.Route, 0, len(s.entries))
 	all.Stamps = make([]crdt.Stamp, 0, len(s.entries))
+	isBare := map[string]bool{}
+	for _, e := range s.entries.ofKind(routetable.KindTeam) {
+		if e.bare != nil {
+			isBare[e.Name] = true
+		}
+	}
 	for _, e := range s.entries {
 		switch {
+		case e.bare != nil:
+			all.Add(e.bare)
+		case e.fault == "" && e.Kind == routetable.KindRoute && isBare[routetable.TeamOf(e.object)]:
+			refusing, err := routetable.RefusingRoute(e.data)
+			if err != nil {
+				continue // its area still keeps the requests from other routes
+			}
+			all.Add(refusing)
 		case e.fault == "":
 			all.Add(e.object)
 		case e.refusing != nil:

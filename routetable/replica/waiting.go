@@ -10,8 +10,8 @@ import (
 // restrictedBy returns the table to serve while next cannot be served: the table of s, less all that next takes away.
 // It has the version and the digest of s. old is the table in service.
 //
-// next may have ended a process, so as little of it as possible is compiled: the access rules, the identities and
-// placements of tenants, and the conditions of routes.
+// next may have ended a process, so as little of it as possible is compiled: the access rules, the declarations of
+// teams, the identities and placements of tenants, and the conditions of routes.
 func (s *state) restrictedBy(next *state, old *routetable.Table) *routetable.Table {
 	standIns := map[routetable.ID]*entry{}
 	for _, e := range next.entries {
@@ -42,6 +42,11 @@ func standInFor(served, waiting *entry) *entry {
 	case routetable.KindAccess:
 		if waiting.fault != "" {
 			return nil // the old rules are better than none
+		}
+		return waiting
+	case routetable.KindTeam:
+		if waiting.deleted() || (waiting.fault != "" && waiting.bare == nil) {
+			return nil // the old areas are better than none
 		}
 		return waiting
 	case routetable.KindTenant:
