@@ -409,3 +409,23 @@ func BenchmarkChangeOfOneTeam(b *testing.B) {
 		}
 	}
 }
+
+func TestATeamsAuthCannotSetTheHeaderThatItsAreaCounts(t *testing.T) {
+	t.Parallel()
+	const file = `
+limits: {name: per-user, key: "header:X-User", rate: 10/s}
+teams: {name: a, addresses: auth.test, areas: {path_prefixes: /a, limits: per-user}}
+routes:
+- name: a.all
+  team: a
+  match: {path: /a}
+  auth: {forward: {url: "http://auth.test", copy_headers: %s}}
+  respond: {status: 200}`
+	for header, isRefused := range map[string]bool{"x-USER": true, "x-role": false} {
+		_, problems := routetable.Compile(specOf(t, fmt.Sprintf(file, header)))
+		if errs := problems.Errors(); (len(errs) > 0) != isRefused ||
+			(isRefused && !strings.Contains(errs[0].Message, "per-user")) {
+			t.Errorf("%s: got %v", header, errs)
+		}
+	}
+}
