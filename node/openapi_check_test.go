@@ -106,6 +106,7 @@ func (d *description) call(request, body string, want int) string {
 	}
 	r.Close = true
 	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("User-Agent", "openapi-test") // an export with credits is refused to Go's default
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		d.t.Fatal(err)

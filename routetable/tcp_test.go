@@ -15,7 +15,7 @@ listeners:
   - {name: db, address: ":5432", protocol: tcp}
   - {name: secure, address: ":5433", protocol: tcp, hosts: ["*.example.com"], tls: {certificates: [{cert: c, key: k}]}}
   - {name: web, address: ":8080"}
-limits: [{name: plan, rate: 1/s, key: ["header:x-plan"]}]
+limits: [{name: plan, rate: 1/s, key: ["header:x-plan"], ignore_warnings: [unused-limit]}]
 upstreams:
   - {name: db, protocol: tcp, endpoints: ["tcp://10.0.0.1:5432", "set+tls://pool", "unix:/run/db.sock"]}
   - {name: web, endpoints: ["http://10.0.0.1"]}

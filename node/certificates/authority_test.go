@@ -251,6 +251,7 @@ func TestWhatAnAuthorityAsksForIsAHint(t *testing.T) {
 			if tt.asked != "" {
 				w.Header().Set("Retry-After", tt.asked)
 			}
+			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(tt.status)
 		}))
 		waits := &retryAfter{RoundTripper: http.DefaultTransport}

@@ -44,7 +44,7 @@ routes:
 // otherObjects are the objects to which the sample keys refer.
 const otherObjects = `
 upstreams: [{name: app, endpoints: "a.test:1"}, {name: other, endpoints: "b.test:1"}]
-limits: {name: slow, rate: 10/s}
+limits: {name: slow, rate: 10/s, ignore_warnings: unused-limit}
 tenants: {name: acme, plan: gold, identify: {header: x-tenant, value: acme}}
 `
 

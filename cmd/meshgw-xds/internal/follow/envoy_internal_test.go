@@ -9,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/meshgw/meshgw/api"
+	"github.com/meshgw/meshgw/routetable"
 )
 
 func TestEnvoysGetOnlyTheNodesThatCanServeThem(t *testing.T) {
@@ -44,6 +45,8 @@ func TestEnvoysGetOnlyTheNodesThatCanServeThem(t *testing.T) {
 
 func TestInDoubtAllRequestsGoToTheNodes(t *testing.T) {
 	t.Parallel()
+	f := New(nil, nil, zerolog.Nop())
+	f.table, _ = routetable.Compile(new(routetable.Spec))
 	for text, want := range map[string]bool{
 		`{}`: false,
 		`{"features": {"cache": {}, "maintenance": [], "region-drains": []}}`:        false,
@@ -60,7 +63,7 @@ func TestInDoubtAllRequestsGoToTheNodes(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &status); err != nil {
 			t.Fatal(err)
 		}
-		if why := whyOnlyNodes(&status, nil); (why != "") != want {
+		if why := f.whyOnlyNodes(&status, nil); (why != "") != want {
 			t.Errorf("%s: got %q, want a reason: %v", text, why, want)
 		}
 	}
