@@ -20,7 +20,7 @@ const reconcileAfter = hintLifetime
 func (hs *homes) reconcile(now time.Duration, k Key, pool *tokenPool, mesh *meshState) {
 	changedAt := hs.members.LastChangeAt
 	isOvertaken := mesh.known > 1 && mesh.counted > pool.taken(now)+epsilon // reports of these requests may follow
-	if isOvertaken || pool.lastReport < changedAt+reconcileAfter {
+	if isOvertaken || pool.lastReport < changedAt+reconcileAfter || hs.mayChargeAcrossReset(k, pool) {
 		pool.mayBeOvercharged = true
 	}
 	isQuiet := !isOvertaken && now-max(changedAt, hs.chargedAt[k]) >= reconcileAfter
@@ -38,6 +38,13 @@ func (hs *homes) reconcile(now time.Duration, k Key, pool *tokenPool, mesh *mesh
 	if excess := pool.count(now) - float64(hs.ledger.LatestUse(k)); excess > epsilon {
 		pool.putBack(now, min(excess, most))
 	}
+}
+
+// mayChargeAcrossReset reports whether the next report to a pool may have requests from before the key's last reset.
+// The ledger has these requests in the former count.
+func (hs *homes) mayChargeAcrossReset(k Key, pool *tokenPool) bool {
+	reset, ok := hs.resets[k]
+	return ok && hs.wallClock.at(pool.lastReport).Sub(reset.At) < reconcileAfter
 }
 
 // putBack undoes the use of tokens, beginning with the surplus. They may be those of expired leases, so a late report

@@ -160,3 +160,28 @@ func TestSlowResponsesDoNotRenewAMonthlyQuota(t *testing.T) {
 		}
 	}
 }
+
+// The home hears of the last request before a reset only afterwards, and charges it to the new count.
+func TestATenantGetsItsWholeQuotaSoonAfterAReset(t *testing.T) {
+	const amount = 10
+	for node := range 3 {
+		l := monthly("calls", amount)
+		c, a := newCluster(l), homedAt(t, l, 0)
+		c.run(time.Minute)
+		for c.take(c.nodes[node], a, func(bool) {}); len(c.nodes[node].waiting) > 0; {
+			c.run(ms)
+		}
+		c.run(ms)
+		reset := c.nodes[0].engine.NewReset(c.wallTime(), l, a.Key)
+		c.counts = nil // the ledger begins a new count
+		for _, p := range c.nodes {
+			p.engine.MergeRecord(c.now, c.wallTime(), reset)
+		}
+		c.run(3 * time.Second)
+		got := c.sendInTurn(a, 2*amount)
+		c.run(25 * time.Second)
+		if got += c.sendInTurn(a, amount); got != amount {
+			t.Errorf("after a request at node %d and a reset, %d requests were admitted, want %d", node, got, amount)
+		}
+	}
+}
