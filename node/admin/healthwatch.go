@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/loop"
@@ -16,6 +17,7 @@ import (
 // or worse, so that the next diagnosis does not wait for its turn.
 type healthWatch struct {
 	changed chan struct{}
+	hangs   int // the routes that hanging requests harm; only observeTraffic uses it
 
 	mu                      sync.Mutex // guards the rest
 	members, table, traffic string
@@ -46,6 +48,7 @@ func (h *healthWatch) observeTable(s api.Status) {
 func (h *healthWatch) observeTraffic(t api.Traffic) {
 	const notable = .01 // share of requests that fail
 	harmed := []string{fmt.Sprint(t.Total.Errors > notable*t.Total.RPS)}
+	hangs := 0
 	for _, region := range t.Regions {
 		for _, r := range region.Routes {
 			requests := trend.Route{Hanging: uint64(r.Hanging)}
@@ -53,9 +56,15 @@ func (h *healthWatch) observeTraffic(t api.Traffic) {
 			requests.Latest[trend.Failed] = uint64(math.Round(r.Errors * t.Seconds))
 			if requests.WithHanging().IsFailing() {
 				harmed = append(harmed, region.Region+" "+r.Route)
+				hangs += min(1, int(requests.Hanging))
 			}
 		}
 	}
+	if hangs < h.hangs {
+		// The requests that hung have just ended as slow requests, so the doctor sees the recovery a little later.
+		time.AfterFunc(2*trend.SlotLength, func() { loop.Wake(h.changed) })
+	}
+	h.hangs = hangs
 	slices.Sort(harmed)
 	h.observe(&h.traffic, strings.Join(harmed, "\n"))
 }

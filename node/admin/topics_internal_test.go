@@ -88,3 +88,17 @@ func TestADiagnosisIsDueWhenHealthChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestADiagnosisIsDueAgainSoonAfterAHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := healthWatch{changed: make(chan struct{}, 1)}
+		traffic := api.Traffic{Regions: []api.RegionTraffic{{Routes: []api.RouteErrors{{Route: "shop", Hanging: 20}}}}}
+		h.observeTraffic(traffic)
+		h.observeTraffic(api.Traffic{})
+		<-h.changed
+		time.Sleep(5 * time.Second)
+		if len(h.changed) == 0 {
+			t.Error("no diagnosis is due once the doctor can see the recovery")
+		}
+	})
+}

@@ -3,6 +3,7 @@ package doctor_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/meshgw/meshgw/api"
 	"github.com/meshgw/meshgw/internal/telemetry/trend"
@@ -45,6 +46,29 @@ func TestTheDoctorAgreesWithTheGrid(t *testing.T) {
 		}
 		if len(incidents) != 1 || incidents[0].State != api.IncidentHarming || !strings.Contains(incidents[0].What, test.want) {
 			t.Errorf("%s: got %+v, want harm with %q", name, incidents, test.want)
+		}
+	}
+}
+
+// The requests of a hang count as slow when they end, but the grid is green from then on.
+func TestTheHarmOfAHangEndsWithTheHang(t *testing.T) {
+	for seed := range uint64(10) {
+		r := &simulatedRoute{name: "orders", upstream: "orders", rate: 30, slowWait: 8 * time.Second}
+		m := newSimulatedMesh(seed, 3, r)
+		m.pass(time.Minute)
+		m.load = 0
+		m.pass(14 * time.Second)
+		m.load, r.slow = 8, 0.9
+		m.pass(trend.SlotLength)
+		m.load, r.slow = 1, 0
+		m.pass(trend.SlotLength)
+		wantIncidents(t, m.survey(), [2]string{api.IncidentOver, "upstream orders has become slow"})
+
+		r.slow = 0.5
+		m.pass(20 * time.Second)
+		for range 30 {
+			m.pass(trend.SlotLength)
+			wantIncidents(t, m.survey(), [2]string{api.IncidentHarming, "upstream orders has become slow"})
 		}
 	}
 }

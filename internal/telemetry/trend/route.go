@@ -16,6 +16,8 @@ type Route struct {
 	// Hanging counts the requests that are waiting much longer than usual. A Tracker does not know them.
 	Hanging uint64 `json:"hanging,omitzero"`
 
+	Instant Tally `json:"instant,omitzero"` // the last two to four seconds; nodes of 0.10.0 omit it
+
 	Latest Tally `json:"latest,omitzero"` // the last 10 seconds, as on the status page; nodes of 0.10.0 omit it
 	Moment Tally `json:"moment,omitzero"` // the last 20 seconds
 	Minute Tally `json:"minute,omitzero"`
@@ -35,6 +37,7 @@ func (r *Route) Merge(o *Route) {
 	r.Upstream = cmp.Or(r.Upstream, o.Upstream)
 	r.TCP = r.TCP || o.TCP
 	r.Hanging += o.Hanging
+	r.Instant.Add(cmp.Or(o.Instant, o.Latest, o.Moment)) // a node without newer requests shows no recovery
 	r.Latest.Add(o.Latest)
 	r.Moment.Add(o.Moment)
 	r.Minute.Add(o.Minute)
@@ -75,8 +78,16 @@ func (r *Route) Slowed() (window Tally, isProblem bool) {
 	return Tally{}, false
 }
 
-// IsStillSlow reports whether the latest requests of a route that has slowed are slow too.
+// IsStillSlow reports whether the latest requests of a route that has slowed are slow too. A short window
+// can show the recovery, because the requests of a hang all end at once when the service has recovered.
 func (r *Route) IsStillSlow() bool {
+	usual := r.UsualWaits.Share(Slow)
+	rise := r.Moment.Share(Slow) - usual
+	for _, window := range [...]Tally{r.Instant, r.Latest} {
+		if rise*float64(window.base(Slow)) >= 2*MinRequests && window.Share(Slow)-usual < rise/5 {
+			return false
+		}
+	}
 	return r.Moment.base(Slow) < MinRequests || r.Moment.exceeds(r.UsualWaits, Slow)
 }
 

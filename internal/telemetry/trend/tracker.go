@@ -182,6 +182,7 @@ func (t *Tracker) Report(now time.Time, filling map[string]Slot, changesOf func(
 	for name, line := range lines {
 		r := Route{
 			Name:    name,
+			Instant: line.since(t.slot - 1),
 			Latest:  line.since(t.slot - latest),
 			Moment:  line.since(t.slot - moment),
 			Minute:  line.since(t.slot - minute),
