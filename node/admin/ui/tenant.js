@@ -155,7 +155,6 @@ function changeQuota(cells, q) {
     q.credits && `${count(q.credits.drawn)} of ${count(q.credits.granted - q.credits.withdrawn)} prepaid credits used`,
     q.extra > 0 && `plus ${count(q.extra)} extra`,
     q.overage > 0 && `overage ${count(q.overage)}`,
-    q.credits && `${count(q.credits.balance)} credits`,
     q.cost && `counts ${q.cost}`,
     q.scope !== "mesh" && `for each ${q.scope}`,
     q.shadow && "not enforced",
