@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -92,8 +93,24 @@ func showStatus(ctx context.Context, w io.Writer, client *api.Client, format str
 	if err != nil {
 		return err
 	}
+	diagnosis := make(chan api.Diagnosis, 1)
+	go func() { diagnosis <- quickDiagnosis(ctx, client, mesh.Members) }()
 	addTrafficTrouble(status.Upstreams, quickEndpointTraffic(ctx, client, len(mesh.Members)))
+	addFailingRegions(status.Upstreams, <-diagnosis)
 	return printStatus(w, status, mesh, envoys)
+}
+
+// quickDiagnosis returns the doctor's findings about a mesh with several regions. The result is empty if the mesh is
+// large or slow to respond, or if the node refuses.
+func quickDiagnosis(ctx context.Context, client *api.Client, members []api.MeshNode) api.Diagnosis {
+	isElsewhere := func(m api.MeshNode) bool { return m.Node.Region != members[0].Node.Region }
+	if len(members) > mostMembers || !slices.ContainsFunc(members, isElsewhere) {
+		return api.Diagnosis{}
+	}
+	within, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	diagnosis, _ := client.Doctor(within)
+	return diagnosis
 }
 
 // quickEndpointTraffic returns the requests of the whole mesh. If that is large or slow to respond, it returns those of

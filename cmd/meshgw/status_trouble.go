@@ -110,6 +110,30 @@ func addTrafficTrouble(upstreams []api.Upstream, traffic api.EndpointTraffic) {
 	}
 }
 
+// addFailingRegions marks the endpoints of the regions that other nodes have found failing. A node judges only the
+// regions to which it sends requests.
+func addFailingRegions(upstreams []api.Upstream, d api.Diagnosis) {
+	failing := map[[2]string]bool{}
+	for _, check := range d.Checks {
+		for _, f := range check.Findings {
+			if f.Code == "region_failing" {
+				failing[[2]string{f.Upstream, f.Region}] = true
+			}
+		}
+	}
+	for i := range upstreams {
+		u := &upstreams[i]
+		for j := range u.Endpoints {
+			if e := &u.Endpoints[j]; failing[[2]string{u.Name, e.Region}] && e.Healthy && e.Weight > 0 {
+				e.Trouble = cmp.Or(e.Trouble, api.TroubleFailing)
+				if upstreamTrouble(*u) > failingRequests {
+					u.Trouble = api.TroubleFailing
+				}
+			}
+		}
+	}
+}
+
 // printNodeProblems prints what is wrong with the node itself.
 func printNodeProblems(w io.Writer, s api.Status) {
 	if s.Incomplete {

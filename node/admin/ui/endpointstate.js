@@ -10,6 +10,14 @@ export const isOut = (e) => e.trouble === "out_of_service";
 // failsRequests reports whether an endpoint is in service although its requests fail or hang.
 export const failsRequests = (e, rates) => e.healthy && e.weight > 0 && (e.trouble === "failing" || rates?.hanging > 0 || isFailing(rates?.errors, rates?.rps));
 
+// markFailingRegions adds the doctor's verdicts, because a node judges only the regions to which it sends requests.
+export function markFailingRegions(upstreams, findings) {
+  for (const { upstream, region } of findings.filter((f) => f.code === "region_failing")) {
+    const endpoints = upstreams.find((u) => u.name === upstream)?.endpoints ?? [];
+    for (const e of endpoints) if (e.region === region && e.healthy && e.weight > 0) e.trouble = "failing";
+  }
+}
+
 export const regionOf = (e) => e.region || "all";
 export const toneOf = (e, rates) => (failsRequests(e, rates) ? "bad" : e.weight === 0 || isResting(e) || isOut(e) ? "warn" : "good");
 

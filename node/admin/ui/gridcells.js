@@ -84,7 +84,7 @@ export function faultOf(upstream, region) {
   const endpoints = upstream?.endpoints ?? [];
   const isHere = (e) => !e.region || e.region === region;
   const serves = (e) => e.healthy && e.weight > 0;
-  const isFailingHere = upstream?.regions?.some((r) => r.region === region && r.failing);
+  const isFailingHere = upstream?.regions?.some((r) => r.region === region && r.failing) || endpoints.some((e) => e.region === region && e.trouble === "failing");
   const out = endpoints.filter((e) => isHere(e) && isOut(e)).length;
   if (out === 0 && !isFailingHere) return undefined;
   const hasLeft = isFailingHere || !endpoints.some((e) => isHere(e) && serves(e));

@@ -8,6 +8,7 @@ import * as dns from "./dns.js";
 import { byID, put } from "./dom.js";
 import * as drainList from "./drainlist.js";
 import * as drains from "./drains.js";
+import { markFailingRegions } from "./endpointstate.js";
 import * as envoys from "./envoys.js";
 import { showEvents } from "./events.js";
 import * as figures from "./figures.js";
@@ -33,6 +34,7 @@ import * as upstreams from "./upstreams.js";
 let name = "";
 let problems = 0;
 let members = [];
+let findings = [];
 
 const topics = {
   status(s) {
@@ -45,6 +47,7 @@ const topics = {
     byID("isolated").hidden = !s.isolated;
     showMaintenance(s.features?.maintenance ?? []);
     if (isFirst) keepInView();
+    markFailingRegions(s.upstreams, findings);
     drains.showStatus(s);
     drainList.showStatus(s);
     envoys.showStatus(s);
@@ -82,7 +85,8 @@ const topics = {
   doctor(d) {
     problems = showDoctor(d);
     service.showDoctor(d);
-    showFindings(d.checks.flatMap((c) => c.findings));
+    findings = d.checks.flatMap((c) => c.findings);
+    showFindings(findings);
     title();
   },
   limits: showLimits,
