@@ -879,7 +879,7 @@ func circumstances() []*entry {
 		Route: `team: $ID`,
 		// A team's page is fetched only for a forwarded request, and the effect of that entry is a rejection.
 		Excludes: []string{"error-page-service"},
-		Others:   `{name: rival-$ID, match: [{path: "$PATH/claimed"}], respond: {status: 200, body: rival}, ignore_warnings: [shadowed]}`,
+		Others:   `{name: rival-$ID, match: [{path: "$PATH/claimed.txt"}], respond: {status: 200, body: rival}, ignore_warnings: [shadowed]}`,
 		Effect: func(p *probe) {
 			p.expect(p.get("claimed").Body != "rival", "an operator's route without a precedence won in the area of a team")
 		},
