@@ -61,7 +61,12 @@ func (v *validator) references(all Objects) {
 			for j, name := range names {
 				if !tenants.contains(name) {
 					v.at("routes", i, r)
-					v.crossErrorf(check.Element(field, j), "tenant %q does not exist%s", name, tenants.suggestTo(r, name))
+					v.crossErrorf(
+						check.Element(field, j),
+						"tenant %q does not exist%s",
+						name,
+						tenants.suggestTo(r, name),
+					)
 				}
 			}
 		}

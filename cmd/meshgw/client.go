@@ -104,7 +104,8 @@ func (t *clientFlags) tls() (*tls.Config, error) {
 	if (cert == "") != (key == "") {
 		return nil, cli.Usage(errors.New(
 			"--cert and --key (or MESHGW_CERT and MESHGW_KEY) are the files of a client certificate for the admin API, " +
-				"and each needs the other" + t.otherKeyHint()))
+				"and each needs the other" + t.otherKeyHint(),
+		))
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if ca != "" {

@@ -34,7 +34,8 @@ type limiter struct {
 	secret quota.Secret
 }
 
-func (l *limiter) Configure(all []*quota.Limit)                            { l.engine.Configure(0, all) }
+func (l *limiter) Configure(all []*quota.Limit) { l.engine.Configure(0, all) }
+
 func (l *limiter) Key(of *quota.Limit, subject []byte) quota.Key           { return l.secret.Key(of, subject) }
 func (l *limiter) Secret() *quota.Secret                                   { return &l.secret }
 func (l *limiter) WallTime() time.Time                                     { return time.Now() }
@@ -45,7 +46,9 @@ func (l *limiter) NoteUsedUp(quota.Key)                                    {}
 func (l *limiter) Note(quota.Key, billing.Terms)                           {}
 func (l *limiter) Name(quota.Key, string)                                  {}
 func (l *limiter) Take(asks []quota.Cost) quota.Decision                   { return l.engine.Take(0, asks) }
-func (l *limiter) Release(asks []quota.Cost)                               { l.engine.Release(asks) }
+
+func (l *limiter) Release(asks []quota.Cost) { l.engine.Release(asks) }
+
 func (l *limiter) Wait(quota.Ticket, func() bool, <-chan struct{}) quota.Decision {
 	panic("a call has to wait")
 }

@@ -24,7 +24,8 @@ type limiter struct {
 	secret quota.Secret
 }
 
-func (l *limiter) Configure(all []*quota.Limit)                            { l.engine.Configure(0, all) }
+func (l *limiter) Configure(all []*quota.Limit) { l.engine.Configure(0, all) }
+
 func (l *limiter) Key(of *quota.Limit, subject []byte) quota.Key           { return l.secret.Key(of, subject) }
 func (l *limiter) Secret() *quota.Secret                                   { return &l.secret }
 func (l *limiter) WallTime() time.Time                                     { return time.Now() }
@@ -35,6 +36,7 @@ func (l *limiter) NoteUsedUp(quota.Key)                                    {}
 func (l *limiter) Note(quota.Key, billing.Terms)                           {}
 func (l *limiter) Name(quota.Key, string)                                  {}
 func (l *limiter) Release(asks []quota.Cost)                               { l.engine.Release(asks) }
+
 func (l *limiter) Wait(quota.Ticket, func() bool, <-chan struct{}) quota.Decision {
 	panic("a request has to wait")
 }
