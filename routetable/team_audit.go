@@ -144,8 +144,30 @@ func (x *areaIndex) openedAreas() (found []opening) {
 				found = append(found, opening{c.area, loser.area.rule, c.host + cmp.Or(path, "/")})
 			}
 		}
+		for _, loser := range x.respelledBy(c) {
+			if c.area.needsExemptionFrom(loser.area.rule) {
+				found = append(found, opening{c.area, loser.area.rule, c.String()})
+			}
+		}
 	}
 	return found
+}
+
+// respelledBy returns the claims of other areas that would contain the prefix of c only as another spelling of their
+// paths, as /pay contains /PAY.
+func (x *areaIndex) respelledBy(c *claim) (losers []*claim) {
+	guard.EachReading([]byte(cmp.Or(c.prefix, "/")), x.longestPrefix, func(reading []byte) {
+		for m := range x.folded.Candidates(&match.Request{Host: []byte(c.host), Path: reading}) {
+			if m.Of.area == c.area {
+				continue
+			}
+			if !strings.HasPrefix(c.prefix+"/", m.Of.prefix+"/") {
+				losers = append(losers, m.Of)
+			}
+			return
+		}
+	})
+	return losers
 }
 
 // behind returns the claim of another area that would get a path of the host of c without c. It returns nil if there is
