@@ -284,6 +284,18 @@ func TestASuccessfulWriteInvalidatesItsURLs(t *testing.T) {
 	g.expect("hit", "/kept")
 }
 
+func TestATeamsLocationInvalidatesNothingOfOthers(t *testing.T) {
+	g := start(t, plain, with(oneMinute, "Location: /other"))
+	g.publish(`"teams": [{"name": "t", "areas": [{"path_prefixes": ["/t"]}], "uses": ["upstream/a"]}],
+		"routes": [{"name": "shop", ` + plain + `},
+		{"name": "t.all", "team": "t", "match": [{"path": "/t"}], ` + plain + `}]`)
+	g.expect("fwd=miss", "/other")
+	g.expect("fwd=miss", "/t")
+	g.send("POST", "/t")
+	g.expect("fwd=miss", "/t")
+	g.expect("hit", "/other")
+}
+
 func TestTheLeastRecentlyUsedResponsesMakeRoom(t *testing.T) {
 	const size = 100 << 10
 	g := startSized(t, size, plain, func(w http.ResponseWriter, r *http.Request) {

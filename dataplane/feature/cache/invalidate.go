@@ -61,8 +61,9 @@ func (v *invalidator) Response(x *exchange.Exchange) *feature.Response {
 	}
 	own := newURL(x.Host, x.Path, x.Query)
 	changed := v.appendAddresses(nil, own)
+	isTeams := x.Route.Spec.Team != "" // its upstream could name a path of another team
 	for _, name := range [...]string{"location", "content-location"} {
-		if value, count := message.Named(x.Attempt.Response.Fields, name); count == 1 {
+		if value, count := message.Named(x.Attempt.Response.Fields, name); count == 1 && !isTeams {
 			if other, ok := own.resolve(string(value)); ok {
 				changed = v.appendAddresses(changed, other)
 			}
