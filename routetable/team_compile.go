@@ -131,8 +131,19 @@ func (c *compiler) compileTeamRoute(route *Route) *CompiledRoute {
 	r.home = v.home.spec
 	if r.Broken != "" {
 		r.Broken = cmp.Or(c.whyRefused(spec), r.Broken)
+	} else if reason := v.home.countedHeader(route, r.limitSpecs); reason != "" {
+		r.Broken = reason
 	}
 	return r
+}
+
+// limitSpecs yields the limits of r as they are stored.
+func (r *CompiledRoute) limitSpecs(yield func(*Limit) bool) {
+	for _, l := range r.Limits {
+		if !yield(l.Spec) {
+			return
+		}
+	}
 }
 
 // whyRefused names an object of a route that admits has left out, or returns "".

@@ -1,6 +1,7 @@
 package routetable
 
 import (
+	"iter"
 	"net/netip"
 	"net/url"
 	"reflect"
@@ -164,6 +165,12 @@ func (c *teamCheck) place(r *Route, x *areaIndex) {
 	}
 	c.home = home
 	area := home.rule
+	for i := range r.Auth {
+		// Logs and side requests treat such a parameter as a secret on every route.
+		if name := r.Auth[i].queryKey(); name != "" && !area.IsQueryKey([]byte(name)) {
+			c.leaveToArea(check.Element("auth", i) + ".api_key.query")
+		}
+	}
 	if len(r.Auth) > 0 && len(area.Auth) > 0 {
 		const both = "a request must pass the auth of both the area and the route"
 		if !area.Spec.needsAllMethods() {
@@ -199,6 +206,27 @@ func (c *teamCheck) narrows(joined *Route, area *CompiledRoute) {
 	case missing != noGuard:
 		c.breachf("tenants", "admits tenants that the area does not: a route can only narrow its plans and tenants")
 	}
+}
+
+// countedHeader says why a route is refused if its own auth would choose the value by which a limit of the area counts.
+// Otherwise it returns "". It is the one rule that depends on other objects, so it is not part of areaIndex.check.
+func (a *compiledArea) countedHeader(r *Route, limits iter.Seq[*Limit]) string {
+	if len(r.Auth) == 0 || len(a.spec.Limits) == 0 {
+		return ""
+	}
+	own, ofArea := guardsOf(&Route{Auth: r.Auth}).identityHeaders(), a.rule.identityHeaders()
+	for l := range limits {
+		if !slices.Contains(a.spec.Limits, l.Name) {
+			continue
+		}
+		for _, text := range l.Key {
+			if part, _ := keyPart(text); slices.Contains(own, part.Header) && !slices.Contains(ofArea, part.Header) {
+				const format = "the auth of route %q cannot set the header %s, because its area's limit %q counts by it"
+				return printable.Message(format, r.Name, part.Header, l.Name)
+			}
+		}
+	}
+	return ""
 }
 
 // homeless reports a route that lies in no area of its team. narrowest is the other team's area that has it, if any.

@@ -196,6 +196,7 @@ func TestAnObjectThatBreaksARuleIsRefusedAndNotServed(t *testing.T) {
 		{route(in + "allow: 0.0.0.0/0"), "only narrow"},
 		{route(in + "plans: free"), "only narrow"},
 		{route(in + "auth: [{mtls: {}}, {api_key: {header: a}}]"), "alternatives"},
+		{route(in + "auth: {api_key: {query: page}}"), "from its area"},
 		{route(in + "auth: {basic: {file: /etc/users}}"), "files of the nodes"},
 		{route(in + "auth: {basic: {file: secret:users}}"), "secret/users is not in uses"},
 		{route(in + `auth: {forward: {url: "http://auth.test/"}}`), "auth.test is not in addresses"},
@@ -426,6 +427,31 @@ routes:
 		if errs := problems.Errors(); (len(errs) > 0) != isRefused ||
 			(isRefused && !strings.Contains(errs[0].Message, "per-user")) {
 			t.Errorf("%s: got %v", header, errs)
+		}
+	}
+}
+
+func TestALaterChangeOfALimitStopsTheRouteThatSetsItsHeader(t *testing.T) {
+	t.Parallel()
+	const file = `
+limits: {name: per-user, key: "header:%s", rate: 10/s}
+teams: {name: a, addresses: auth.test, areas: {limits: per-user}}
+routes: {name: a.all, team: a, auth: {forward: {url: "http://auth.test", copy_headers: x-user}}, respond: {status: 200}}`
+	for header, want := range map[string]string{"x-org": "a.all", "x-user": "503"} {
+		expectAnswers(t, storedTable(t, fmt.Sprintf(file, header)), map[string]string{"/": want})
+	}
+}
+
+func TestAnAreaCannotOpenASpellingOfAGuardedArea(t *testing.T) {
+	t.Parallel()
+	const file = `
+teams: [{name: a, areas: {path_prefixes: /pay, allow: 10.0.0.0/8}}, {name: b, areas: {path_prefixes: %s}}]`
+	for area, want := range map[string]bool{
+		"/PAY": true, "/Pay/x": true, "/pay.json": true, "/payments": false, "/": false, "/PAY, exempt_from: team/a": false,
+	} {
+		problems := storedTable(t, fmt.Sprintf(file, area)).OpenAreas()
+		if got := fmt.Sprint(problems); strings.Contains(got, "without the allow") != want {
+			t.Errorf("%s: got %s", area, got)
 		}
 	}
 }

@@ -147,28 +147,11 @@ func (v *validator) teams(all Objects) Objects {
 		}
 		v.at("routes", i, r)
 		v.usesOfIdentity(all.Routes[i])
-		v.countedHeaders(r, found.home, all.Limits)
+		if reason := found.home.countedHeader(r, slices.Values(all.Limits)); reason != "" {
+			v.crossErrorf("auth", "%s", reason)
+		}
 	}
 	return all
-}
-
-// countedHeaders reports a team's route whose own auth would choose the value by which a limit of its area counts.
-func (v *validator) countedHeaders(r *Route, home *compiledArea, limits []*Limit) {
-	if len(r.Auth) == 0 || len(home.spec.Limits) == 0 {
-		return
-	}
-	own, ofArea := guardsOf(&Route{Auth: r.Auth}).identityHeaders(), home.rule.identityHeaders()
-	for _, l := range limits {
-		if !slices.Contains(home.spec.Limits, l.Name) {
-			continue
-		}
-		for _, text := range l.Key {
-			if part, _ := keyPart(text); slices.Contains(own, part.Header) && !slices.Contains(ofArea, part.Header) {
-				const format = "cannot set the header %s, because the area's limit %q counts by it: use another header"
-				v.crossErrorf("auth", format, part.Header, l.Name)
-			}
-		}
-	}
 }
 
 // usesOfIdentity runs the checks of a team's route that depend on the auth, the plans or the tenants of its area.

@@ -87,17 +87,24 @@ func (an *Authentication) checkMethods(x *exchange.Exchange, access *Access) (ad
 		x.Tenant = nil // the header of a trusted proxy is no credential
 	}
 	var why *authError
+	var areaUser []byte
 	for i := range a.Methods {
 		earlier := len(x.AuthUpstreamFields)
 		tenant := x.Tenant
-		if i > 0 && x.Route.IsTeamsMethod(a.Methods[i].Auth) && !x.Route.IsTeamsMethod(a.Methods[i-1].Auth) {
+		// A team's method may reject a request, but cannot change whom the area's methods have identified.
+		followsArea := i > 0 && x.Route.IsTeamsMethod(a.Methods[i].Auth) && !x.Route.IsTeamsMethod(a.Methods[0].Auth)
+		if followsArea && !x.Route.IsTeamsMethod(a.Methods[i-1].Auth) {
 			x.AreaClaims = x.Claims
+			areaUser = x.User
 		}
 		r := an.check(x, &a.Methods[i], access)
+		if len(areaUser) > 0 {
+			x.User = areaUser
+		}
 		if x.Tenant != tenant {
 			keepInRegions(x, x.Tenant) // a later method may replace the tenant
 		}
-		if r == nil && needsOneTenant {
+		if r == nil && (needsOneTenant || followsArea) {
 			r = twoTenants(tenant, x.Tenant)
 		}
 		x.AuthUpstreamFields = withoutRepeated(x.AuthUpstreamFields, earlier)

@@ -123,3 +123,11 @@ routes:
 	p.expect(200, "", "/", cookie, p.token(claims{"sub": "two"}))
 	p.expect(429, "", "/", cookie, p.token(claims{"sub": "three"}))
 }
+
+func TestATeamsAPIKeyCannotReplaceTheTenantOfTheArea(t *testing.T) {
+	p := startPlatform(t, `
+teams: {name: a, areas: {auth: {api_key: {}}, plans: pro}}
+routes: {name: a.all, team: a, auth: {api_key: {header: x-second}}, respond: {status: 200}}`)
+	p.expect(200, "", "/", "X-API-Key: key-acme", "X-Second: key-acme")
+	p.expect(403, "tenants", "/", "X-API-Key: key-acme", "X-Second: key-globex")
+}
