@@ -111,11 +111,12 @@ func TestEveryCommandOfAFindingWorksAsPrinted(t *testing.T) {
 			}
 			a.works("meshgw endpoint-set put left.behind")
 			a.works("meshgw region drain default")
+			a.works("meshgw routes apply " + w.save("teams.yaml", []byte("teams: [{name: shop, areas: {hosts: shop.test}}]\n")))
 			for _, line := range commandsOfTheDoctor(t, map[string]string{
 				"meshgw status --upstream ": "orders", "ip route get ": "127.0.0.1", "meshgw trace ": id, "meshgw undrain ": "b",
 				"meshgw routes validate ": wrong, "meshgw routes diff ": other, "meshgw endpoint-set remove ": "left.behind --region default",
 				"meshgw routes undo ": "1 --dry-run", "meshgw region undrain ": "default",
-				"meshgw endpoint undrain ": urls[0],
+				"meshgw endpoint undrain ": urls[0], "meshgw team show --team ": "shop",
 			}) {
 				a.works(line)
 			}

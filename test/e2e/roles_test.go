@@ -77,6 +77,7 @@ routes:
 		{"listener", table, listener("elsewhere", ports[1]), "another node has"},
 		{"listener", table, listener("planned", ports[1]), "route planned belongs to someone else"},
 		{"listener", table, fmt.Sprintf(`listeners: [{name: new, region: far, address: "may-be-ops.test:%d"}]`, ports[0]), "listener ops has this port"},
+		{"team", table, `teams: [{name: new, areas: {path_prefixes: /team}}]`, "declaring a team"},
 		{"setting", table, `trial: {share: 5%}`, "settings of the whole table"},
 		{"endpoint set", sets, `{"name": "awaited", "addresses": []}`, ""},
 		{"endpoint set", sets, `{"name": "ops", "addresses": ["127.0.0.1:1"]}`, "has written"},

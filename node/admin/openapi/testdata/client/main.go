@@ -20,7 +20,7 @@ func run(ctx context.Context, admin string) error {
 	if err != nil {
 		return err
 	}
-	status, err := client.GetStatusWithResponse(ctx)
+	status, err := client.GetStatusWithResponse(ctx, nil)
 	if err != nil {
 		return err
 	}
