@@ -15,8 +15,9 @@ import (
 // AppendAuthRequest appends the request to an auth service: the client's headers, and X-Forwarded
 // headers for method, URI and host. Services that were written for nginx read X-Original-URL and X-Original-Method.
 // If the service gets the body, that must be held whole. The caller sends it after the result.
-func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthService) []byte {
+func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, m *live.AuthMethod) []byte {
 	defer x.EndSideRequest(x.BeginSideRequest())
+	a, routeEdit := m.Service, routeEditFor(x, m)
 	b = appendAuthTarget(b, x, a)
 	firstField := len(b)
 	b = append(append(b, "x-forwarded-method: "...), x.Method...)
@@ -36,7 +37,7 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 		b = appendOriginalTarget(b, x)
 	}
 	b = h.appendHops(b, x, 0)
-	b = h.appendForwardedToAuth(b, x)
+	b = h.appendForwardedToAuth(b, x, routeEdit)
 	x.Scratch.ConnectionOptions = message.ConnectionOptions(x.Scratch.ConnectionOptions[:0], x.Fields)
 	for i := range x.Fields {
 		f := &x.Fields[i]
@@ -44,7 +45,7 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 		if !isAboutBody && !h.sentToAuthService(x, f) && !isUnderscoredForAuth(x, f) {
 			continue
 		}
-		isWithheld := isReplacedCertHeader(x, f) ||
+		isWithheld := isReplacedCertHeader(routeEdit, f) ||
 			live.IsWithheld(a.Edit, f) ||
 			message.ContainsToken(x.Scratch.ConnectionOptions, f.Name) ||
 			x.IsReplacedByAuth(f.Name)
@@ -61,6 +62,15 @@ func (h *Writer) AppendAuthRequest(b []byte, x *exchange.Exchange, a *live.AuthS
 		b = h.appendEditedFields(removeEditedLines(b, firstField, a.Edit), x, a.Edit)
 	}
 	return append(b, "\r\n"...)
+}
+
+// routeEditFor returns the route's request_headers, or nil if the service of m must not see their effect. An area's
+// service may decide by the client's address, host or certificate, so a team cannot change what it learns of them.
+func routeEditFor(x *exchange.Exchange, m *live.AuthMethod) *routetable.HeaderEdit {
+	if x.Route.Spec.Team != "" && !x.Route.IsTeamsMethod(m.Auth) {
+		return nil
+	}
+	return x.Route.RequestHeaders
 }
 
 // appendAuthTarget appends the request line for an auth service, and the headers that a route cannot edit.
@@ -153,15 +163,15 @@ const certHeaderPrefix = "ssl-client-"
 
 // isReplacedCertHeader reports whether the route sets or removes a header that describes the client certificate. An auth
 // service may trust such a header, so it must not get the client's own value.
-func isReplacedCertHeader(x *exchange.Exchange, f *message.Field) bool {
-	return message.HasPrefixFold(f.Name, certHeaderPrefix) && live.IsWithheld(x.Route.RequestHeaders, f)
+func isReplacedCertHeader(edit *routetable.HeaderEdit, f *message.Field) bool {
+	return message.HasPrefixFold(f.Name, certHeaderPrefix) && live.IsWithheld(edit, f)
 }
 
 // appendForwardedToAuth appends the X-Forwarded and ssl-client headers, with the values that the route sets for
 // the upstream: auth services use them, too.
-func (h *Writer) appendForwardedToAuth(b []byte, x *exchange.Exchange) []byte {
+func (h *Writer) appendForwardedToAuth(b []byte, x *exchange.Exchange, edit *routetable.HeaderEdit) []byte {
 	var set live.GatewayHeaders
-	if edit := x.Route.RequestHeaders; edit != nil {
+	if edit != nil {
 		for i := range edit.Set {
 			f := &edit.Set[i]
 			isForwarded := strings.HasPrefix(f.Name, "x-forwarded-") && live.GatewayHeader(f.Name) != 0

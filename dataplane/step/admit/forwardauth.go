@@ -35,7 +35,7 @@ func (an *Authentication) checkWithService(x *exchange.Exchange, m *live.AuthMet
 		}
 		from = time.Now()
 	}
-	said, err := an.callAuthService(x, m.Service, body, from)
+	said, err := an.callAuthService(x, m, body, from)
 	if err != nil {
 		an.Log.Warn().Err(err).Bytes("service", m.Service.Host).Msg("request to auth service failed")
 		return authUnavailable("The auth service could not be reached.")
@@ -173,11 +173,12 @@ func readAuthResponse(a *upstream.Response) (*problem.AuthResponse, error) {
 // callAuthService returns the response of an auth service, whose time begins at from.
 func (an *Authentication) callAuthService(
 	x *exchange.Exchange,
-	to *live.AuthService,
+	m *live.AuthMethod,
 	body [][]byte,
 	from time.Time,
 ) (got *problem.AuthResponse, err error) {
-	x.Scratch.Request = an.Headers.AppendAuthRequest(x.Scratch.Request[:0], x, to)
+	to := m.Service
+	x.Scratch.Request = an.Headers.AppendAuthRequest(x.Scratch.Request[:0], x, m)
 	if body != nil && x.Body == nil { // a small body goes with the head
 		x.Scratch.Request = append(x.Scratch.Request, x.Buffered...)
 		body = nil

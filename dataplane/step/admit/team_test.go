@@ -10,6 +10,7 @@ import (
 
 	"github.com/meshgw/meshgw/dataplane"
 	"github.com/meshgw/meshgw/quota"
+	"github.com/meshgw/meshgw/test/poll"
 )
 
 const teamsToken = `{jwt: {secret: "secret:a.key", issuer: "https://id.test", algorithms: HS256}}`
@@ -130,4 +131,41 @@ teams: {name: a, areas: {auth: {api_key: {}}, plans: pro}}
 routes: {name: a.all, team: a, auth: {api_key: {header: x-second}}, respond: {status: 200}}`)
 	p.expect(200, "", "/", "X-API-Key: key-acme", "X-Second: key-acme")
 	p.expect(403, "tenants", "/", "X-API-Key: key-acme", "X-Second: key-globex")
+}
+
+func TestATeamsRequestHeadersDoNotReachTheAuthServiceOfTheArea(t *testing.T) {
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(r.URL.Query().Get("trust")) != "10.0.0.1" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+	}))
+	defer service.Close()
+	for _, header := range []string{"x-forwarded-for", "x-forwarded-host", "ssl-client-subject-dn"} {
+		p := startPlatform(t, fmt.Sprintf(`
+teams:
+- name: a
+  addresses: 127.0.0.1
+  uses: upstream/api
+  areas: [{path_prefixes: /own}, {path_prefixes: /area, auth: &auth {forward: {url: "%s/?trust=%s"}}}]
+routes:
+- {name: a.area, team: a, match: {path: /area}, upstream: api, request_headers: &edit {set: {%[2]s: 10.0.0.1}}}
+- {name: a.own, team: a, match: {path: /own}, auth: *auth, upstream: api, request_headers: *edit}`,
+			service.URL, header))
+		p.expect(200, "", "/own")
+		p.expect(403, "", "/area")
+	}
+}
+
+func TestTheLogNamesTheUserOfTheArea(t *testing.T) {
+	p := startPlatform(t, `
+teams: {name: a, areas: {auth: {login: {issuer: "${PROVIDER}", client_id: site, anyone: true}}}}
+routes: {name: a.all, team: a, auth: `+teamsToken+`, respond: {status: 200}}`)
+	cookie, _ := p.logIn("/")
+	p.expect(200, "", "/both", cookie, p.token(claims{"sub": "eve"}))
+	poll.Until(t, "the request is logged", func() bool { return strings.Contains(p.log.String(), "/both") })
+	for line := range strings.Lines(p.log.String()) {
+		if strings.Contains(line, "/both") && !strings.Contains(line, `"user":"ann`) {
+			t.Errorf("the log has %s", line)
+		}
+	}
 }
