@@ -15,9 +15,34 @@ import (
 //
 // Authorization and Cookie are left out, because they are the client's own credentials, which the upstream verifies.
 //
-// The routes of teams do not count. See TeamIdentityHeaders.
+// The areas of teams count, but their routes do not. See TeamIdentityHeaders.
 func (t *Table) IdentityHeaders() map[string][]string {
-	return identityHeadersOf(t.outside.rules, t.services, func(u *CompiledUpstream) bool { return u.Spec.Team == "" })
+	spreads := func(u *CompiledUpstream) bool { return u.Spec.Team == "" }
+	return identityHeadersOf(t.areaIdentityHeaders(), t.outside.rules, t.services, spreads)
+}
+
+// areaIdentityHeaders returns the headers that the auth of areas sets, for each upstream that their team may name. It
+// does not matter whether a route names it, so no team's route changes the result.
+func (t *Table) areaIdentityHeaders() map[string][]string {
+	all := map[string][]string{}
+	if t.teams == nil {
+		return all
+	}
+	byTeam := map[string][]string{}
+	for _, area := range t.teams.areas {
+		addMissing(byTeam, area.team.Name, area.rule.withheldIdentities())
+	}
+	for team, names := range byTeam {
+		for _, id := range t.Team(team).Uses {
+			if upstream, isUpstream := strings.CutPrefix(id, KindUpstream+"/"); isUpstream {
+				addMissing(all, upstream, names)
+			}
+		}
+	}
+	for _, u := range t.services {
+		addMissing(all, u.Name, byTeam[u.Spec.Team])
+	}
+	return all
 }
 
 // TeamIdentityHeaders is like IdentityHeaders, for the headers that the routes of a team set. They are withheld only on
@@ -35,18 +60,19 @@ func (t *Table) TeamIdentityHeaders(team string) map[string][]string {
 			}
 		}
 	}
-	return identityHeadersOf(rules, upstreams, func(*CompiledUpstream) bool { return true })
+	return identityHeadersOf(map[string][]string{}, rules, upstreams, func(*CompiledUpstream) bool { return true })
 }
 
-// identityHeadersOf passes the headers of an upstream on to those that share an endpoint with it, if spreads holds for it.
+// identityHeadersOf adds the headers of rules to all, and returns it. It passes the headers of an upstream on to those
+// that share an endpoint with it, if spreads holds for it.
 func identityHeadersOf(
-	rules []*CompiledRoute, upstreams []*CompiledUpstream, spreads func(*CompiledUpstream) bool,
+	all map[string][]string,
+	rules []*CompiledRoute,
+	upstreams []*CompiledUpstream,
+	spreads func(*CompiledUpstream) bool,
 ) map[string][]string {
-	all := map[string][]string{}
 	for _, r := range rules {
-		names := slices.DeleteFunc(r.identityHeaders(), func(name string) bool {
-			return name == "authorization" || name == "cookie"
-		})
+		names := r.withheldIdentities()
 		for upstream := range r.Receivers {
 			addMissing(all, upstream, names)
 		}
@@ -65,6 +91,12 @@ func identityHeadersOf(
 		}
 	}
 	return all
+}
+
+// withheldIdentities returns the identityHeaders that other routes must not pass on.
+func (r *CompiledRoute) withheldIdentities() []string {
+	isCredential := func(name string) bool { return name == "authorization" || name == "cookie" }
+	return slices.DeleteFunc(r.identityHeaders(), isCredential)
 }
 
 // addMissing appends the names that the list of a key lacks.

@@ -169,3 +169,23 @@ routes: {name: a.all, team: a, auth: `+teamsToken+`, respond: {status: 200}}`)
 		}
 	}
 }
+
+func TestAnAreasIdentityHeaderIsWithheldOnAllRoutesToTheTeamsUpstreams(t *testing.T) {
+	p := startPlatform(t, `
+upstreams:
+- {name: api, endpoints: ["${SERVICE}"]}
+- {name: a.own, team: a, endpoints: ["${SERVICE}"]}
+teams:
+- name: a
+  addresses: 127.0.0.1
+  uses: upstream/api
+  areas: {path_prefixes: /a, auth: {forward: {url: "${SERVICE}", copy_headers: x-user}}}
+- {name: b, areas: {path_prefixes: /b}, uses: [upstream/api, upstream/a.own]}
+routes:
+- {name: b.api, team: b, match: {path: /b/api}, upstream: api}
+- {name: b.own, team: b, match: {path: /b/own}, upstream: a.own}
+- {name: site, upstream: api}`)
+	for _, path := range []string{"/site", "/b/api", "/b/own"} {
+		p.expect(200, "for ,", path, "X-User: eve")
+	}
+}
