@@ -103,6 +103,17 @@ func TestAnExemptionNamesTheRouteThatWouldGetTheRequest(t *testing.T) {
 	}
 }
 
+func TestTwoOpenRoutesDoNotExcuseEachOther(t *testing.T) {
+	t.Parallel()
+	errs := decodeRoutes(t, `
+- {name: site, upstream: app, auth: [{api_key: {}}]}
+- {name: first, upstream: app, hosts: [a.test]}
+- {name: second, upstream: app, hosts: [a.test], precedence: -1}`).Validate().Errors()
+	if len(errs) == 0 || !strings.Contains(errs[0].Message, "exempt_from: [site]") {
+		t.Errorf("got %v, want exempt_from: [site]", errs)
+	}
+}
+
 func TestEachCureOfARefusalWorks(t *testing.T) {
 	t.Parallel()
 	const admin = "match: {path_prefix: /admin}"

@@ -136,8 +136,12 @@ func (a *audit[R]) checkMatch(m *match.Match[R], pattern string, rivals *match.R
 		if a.givesPartAway(rival, m, isNarrower) {
 			continue
 		}
-		// A route that lies between the two must answer for itself if it leads to the same content.
-		standsIn := func(between *R) bool { return a.Describe(between).sharesContent(open) }
+		// A route that lies between the two answers for the content that they share, unless it lacks the guards itself.
+		// It would then be excused in turn, because open takes its requests.
+		standsIn := func(of *R) bool {
+			between := a.Describe(of)
+			return between.sharesContent(open) && !between.needsExemptionFrom(protected)
+		}
 		path, exists := a.search.TakenPath(host, rival, m, standsIn)
 		if !exists {
 			continue
