@@ -199,7 +199,7 @@ func (b *Books) NoteReset(k quota.Key, id int64) {
 // the month is closed, because it has a row there.
 func (b *Books) ForgetReset(k quota.Key) {
 	b.change(func(now ledger.Now) {
-		if month := MonthOf(k, now.Wall); month >= b.oldest && month < billing.MonthAt(now.Wall)-1 {
+		if month := b.monthOfKey(uint64(k), now); month >= b.oldest && month < billing.MonthAt(now.Wall)-1 {
 			return
 		}
 		b.resetsMu.Lock()

@@ -396,3 +396,17 @@ func BenchmarkStatements(b *testing.B) {
 		b.ReportMetric(float64(accounts.disk.dir.Size("statements/2027-01.snapshot"))/1e6, "MB/closed-month")
 	}
 }
+
+func TestAResetKeepsItsRowIfTheMonthIsClosedAYearLate(t *testing.T) {
+	now := noon
+	b := loadAt(t, t.TempDir(), &now)
+	serve(b, acme, terms, 30)
+	b.NoteReset(acme, noon.UnixMilli()+1)
+	now = noon.AddDate(0, 13, 0)
+	b.ForgetReset(acme)
+	sheet, err := b.Sheet(january, nil)
+	must(t, err)
+	if rows := sheet.Bill().Rows; len(rows) != 2 || rows[1].Reset == 0 {
+		t.Errorf("got the rows %+v, want one before and one after the reset", rows)
+	}
+}
