@@ -27,7 +27,9 @@ func TestAPollGetsOnlyNewEventsAndNeverThoseOfAnEarlierVisit(t *testing.T) {
 		}
 		poll(0, 0)
 		poll(0, 2)
+		l.mu.Lock()
 		seen := l.version
+		l.mu.Unlock()
 		time.Sleep(1500 * time.Millisecond)
 		poll(seen, 1)
 
